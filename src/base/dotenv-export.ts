@@ -5,12 +5,12 @@ import { shellQuoted } from "./env-file.ts";
 import { TextError } from "./text.ts";
 
 /** `next` is `dotenv` followed by dotenv-expand, as in Next.js and Vite. */
-type Reader = Parameters<typeof readAs>[1] | "next";
+type DotenvParser = Parameters<typeof readAs>[1] | "next";
 
 export interface RenderedDotenv {
   readonly text: string;
   /** For each further likely reader of the file, the keys that it would get wrong. */
-  readonly misread: ReadonlyMap<Reader, readonly string[]>;
+  readonly misread: ReadonlyMap<DotenvParser, readonly string[]>;
 }
 
 /** Values that every dialect reads literally, without quotes. */
@@ -45,11 +45,11 @@ export function renderOrdinaryDotenv(variables: ReadonlyMap<string, string>): Re
 /** Every line suits `targets`, and those of `further` that it can, the earlier ones first. */
 function render(
   variables: ReadonlyMap<string, string>,
-  targets: readonly Reader[],
-  further: readonly Reader[],
+  targets: readonly DotenvParser[],
+  further: readonly DotenvParser[],
   whoCannot: string,
 ): RenderedDotenv {
-  const [misread, failed] = [new Map<Reader, string[]>(), [] as string[]];
+  const [misread, failed] = [new Map<DotenvParser, string[]>(), [] as string[]];
   const lines = Array.from(variables, ([key, value]) => {
     const served = [...targets];
     let line = lineFor(key, value, served);
@@ -82,7 +82,7 @@ export function editorLine(key: string, value: string): string {
 }
 
 /** The first spelling that all `readers` read back unchanged. Empty if there is none. */
-function lineFor(key: string, value: string, readers: readonly Reader[]): string {
+function lineFor(key: string, value: string, readers: readonly DotenvParser[]): string {
   for (const spelling of spellings(value)) {
     const line = `${key}=${spelling}\n`;
     if (readers.every((reader) => readsBack(line, reader, key, value))) return line;
@@ -106,7 +106,7 @@ function* spellings(value: string): Generator<string> {
   yield shellQuoted(value).replaceAll("\r", () => "'$'\\r''");
 }
 
-function readsBack(line: string, reader: Reader, key: string, value: string): boolean {
+function readsBack(line: string, reader: DotenvParser, key: string, value: string): boolean {
   if (line === `${key}=${value}\n` && /^[A-Za-z_]\w*$/.test(key) && plain.test(value)) return true;
   if (/[\0\r\p{Cs}]/u.test(line)) return false;
   // It expands variables after it has removed the quotes, so no quoting protects them.

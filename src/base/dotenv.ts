@@ -32,10 +32,10 @@ export interface Assignment {
   readonly expandable: string;
 }
 
-type Reader = keyof typeof grammars;
+type GrammarName = keyof typeof grammars;
 
 interface Reading {
-  readonly dialect: Reader;
+  readonly dialect: GrammarName;
   readonly assignments: readonly Assignment[];
   readonly otherLines: readonly number[];
 }
@@ -44,7 +44,11 @@ const maxReportedLines = 10;
 const limits = { lines: 200_000, characters: 64 * 1024 * 1024 };
 
 /** `standIn` gives what later lines insert in place of a key's value. Throws `TextError`. */
-export function readAs(text: string, dialect: Reader, standIn?: (key: string) => string): Reading {
+export function readAs(
+  text: string,
+  dialect: GrammarName,
+  standIn?: (key: string) => string,
+): Reading {
   const grammar = grammars[dialect];
   const known = new Map<string, string | undefined>();
   const [assignments, otherLines] = [[] as Assignment[], [] as number[]];
@@ -345,8 +349,8 @@ function disagreement(disputes: readonly string[]): TextError {
 }
 
 /** The dialects, grouped by the values that they parse. */
-function campsOf(votes: readonly { dialect: Reader; own: readonly Assignment[] }[]): string[] {
-  const camps = new Map<string, Reader[]>();
+function campsOf(votes: readonly { dialect: GrammarName; own: readonly Assignment[] }[]): string[] {
+  const camps = new Map<string, GrammarName[]>();
   for (const { dialect, own } of votes) {
     const result = JSON.stringify(own.map(({ key, value }) => [key, value]));
     camps.set(result, [...(camps.get(result) ?? []), dialect]);

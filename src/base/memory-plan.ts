@@ -17,12 +17,13 @@ export interface MemoryPlan {
 }
 
 export function memoryPlan(memoryMiB: number = memorySetting.default): MemoryPlan {
-  const share = (divisor: number, limit = Infinity): number =>
+  const partOfMemory = (divisor: number, limit = Infinity): number =>
     Math.min(Math.round(memoryMiB / divisor), limit);
-  const bytes = (divisor: number, maxMiB?: number): number => share(divisor, maxMiB) * 2 ** 20;
+  const bytes = (divisor: number, maxMiB?: number): number =>
+    partOfMemory(divisor, maxMiB) * 2 ** 20;
   return {
-    semiSpaceMiB: share(32, 32),
-    heapGrowthPercent: share(12, 200),
+    semiSpaceMiB: partOfMemory(32, 32),
+    heapGrowthPercent: partOfMemory(12, 200),
     writeBufferBytes: bytes(32, 32),
     blockCacheBytes: bytes(32, 256),
     rowCacheBytes: { secrets: bytes(6), values: bytes(12), others: bytes(16) },

@@ -8,7 +8,7 @@ import { hostAndPort } from "./host-and-port.ts";
 /** Enough for two round trips of 300 ms. */
 const silentAfterMs = 750;
 /** A node is about as near as the nearest if its probe takes at most this much longer. */
-const tolerance = { ms: 20, share: 0.25 };
+const tolerance = { ms: 20, fraction: 0.25 };
 
 /**
  * Returns the addresses (`host:port`) that respond, in their given order: all of them, or only the
@@ -31,7 +31,7 @@ export async function responding(
       await probe(socket, address);
       found.add(address);
       const tookMs = performance.now() - startMs;
-      if (which === "nearest") endAfter(tolerance.ms + tolerance.share * tookMs);
+      if (which === "nearest") endAfter(tolerance.ms + tolerance.fraction * tookMs);
     });
     endAfter(silentAfterMs);
     void Promise.allSettled(probes).then(resolve);

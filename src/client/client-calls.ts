@@ -319,10 +319,10 @@ export class ClientCalls {
     leaving: AbortController | undefined,
   ): Promise<UnaryResult> {
     const encoded = this.#encode(call.method, call.request, call);
-    const shareMs = call.repeatability === "once" ? Infinity : this.#settings.deadlineMs / 3;
-    if (leaving === undefined) return node.call(encoded, Math.min(leftMs, Math.ceil(shareMs)));
+    const attemptMs = call.repeatability === "once" ? Infinity : this.#settings.deadlineMs / 3;
+    if (leaving === undefined) return node.call(encoded, Math.min(leftMs, Math.ceil(attemptMs)));
     const sent = node.call(encoded, leftMs, leaving.signal);
-    const checkMs = Math.min(Math.ceil(shareMs / 2), maxCheckMs);
+    const checkMs = Math.min(Math.ceil(attemptMs / 2), maxCheckMs);
     const check = (): void => {
       cancel = later(checkMs, check);
       void this.#responds(node, checkMs).then((responds) => {

@@ -26,7 +26,7 @@ import {
   coveringRisk,
   environmentVariables,
   keyVariables,
-  type Reader,
+  type ListingDeps,
 } from "./listed-variables.ts";
 import type { Listing } from "./listing.ts";
 import type { Environment } from "./project.ts";
@@ -283,7 +283,7 @@ function referenceIn(text: string, place: string): Reference {
 
 async function importedVariables(
   { from, prefixes, upcase, project }: Sources,
-  reader: Reader,
+  reader: ListingDeps,
 ): Promise<readonly Variable[]> {
   const named = from.map((text) => referenceIn(text, "--from"));
   const covering = project?.prefixes.slice(1) ?? [];

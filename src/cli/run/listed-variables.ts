@@ -18,7 +18,7 @@ import type { Listing } from "./listing.ts";
 import type { Environment } from "./project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
-export interface Reader {
+export interface ListingDeps {
   readonly listing: Listing;
   readonly resolver: Resolver;
   readonly warn: (warning: string) => void;
@@ -31,7 +31,7 @@ export const setupAdvice = `To have environments inherit instead, convert the pr
 
 export async function environmentVariables(
   environment: Environment,
-  reader: Reader,
+  reader: ListingDeps,
 ): Promise<ReadonlyMap<string, Variable>> {
   const { listing, resolver, warn } = reader;
   const loaded = await listing.load(environment);
@@ -61,7 +61,7 @@ function noVariables(folders: readonly string[]): string {
   return `There is no variable in ${folders.join(" or ")} yet. Add some with ${quotedCommand("import")}, "set" or "promote"`;
 }
 
-function requireVariables(folders: readonly Folder[], { warn }: Reader): void {
+function requireVariables(folders: readonly Folder[], { warn }: ListingDeps): void {
   const empty = folders.filter(({ secrets }) => secrets.length === 0).map(({ prefix }) => prefix);
   if (empty.length === folders.length) throw new ResolveError(noVariables(empty));
   const shared = empty.find((prefix) => prefix !== folders.at(-1)?.prefix);
@@ -76,7 +76,7 @@ function requireVariables(folders: readonly Folder[], { warn }: Reader): void {
 export function resolveIn(
   folders: readonly Folder[],
   variables: ReadonlyMap<string, Variable>,
-  { resolver, warn }: Omit<Reader, "listing">,
+  { resolver, warn }: Omit<ListingDeps, "listing">,
 ): void {
   const { prefix, definition } = folders.at(-1) ?? {};
   const members = new Set(folders.flatMap(({ secrets }) => secrets.map(({ name }) => name)));
@@ -120,7 +120,7 @@ export interface KeyVariable {
 export async function keyVariables(
   named: readonly Reference[],
   prefixes: readonly { readonly prefix: string; readonly risk: string }[],
-  reader: Reader,
+  reader: ListingDeps,
 ): Promise<readonly KeyVariable[]> {
   const { resolver, warn } = reader;
   const secrets = named.map((reference) => ({ reference, prefix: "" }));
@@ -167,7 +167,7 @@ function surpriseIn(prefix: string, secret: FolderSecret, key?: string): string 
 
 async function secretsWithPrefix(
   prefix: string,
-  reader: Reader,
+  reader: ListingDeps,
   risk: string,
 ): Promise<FolderSecret[]> {
   const { listing } = reader;
@@ -182,7 +182,7 @@ async function secretsWithPrefix(
 }
 
 /** Reading a leased secret creates a database user, and limits how long the program can run. */
-function warnOfLeased(secrets: readonly FolderSecret[], { warn }: Reader): void {
+function warnOfLeased(secrets: readonly FolderSecret[], { warn }: ListingDeps): void {
   for (const { name } of secrets.filter(({ isLeased }) => isLeased)) {
     warn(`A prefix does not include the leased secret ${name}. Only --from or --env reads it.`);
   }
@@ -191,7 +191,7 @@ function warnOfLeased(secrets: readonly FolderSecret[], { warn }: Reader): void 
 /** Throws `ResolveError` if the caller sees none of the secrets that there may be. */
 async function stillListed(
   { prefix, secrets: listed }: Folder,
-  { listing, resolver, warn }: Reader,
+  { listing, resolver, warn }: ListingDeps,
   { warning, risk }: { readonly warning: string | undefined; readonly risk: string },
 ): Promise<FolderSecret[]> {
   await listing.dropMissing(prefix, listed, resolver);

@@ -6,7 +6,7 @@ import { ByteSource, type Chunks } from "./byte-source.ts";
 import { Embedded } from "./embedded.ts";
 import { blockBytes, isTarHeader, tarPieces, type TarMember } from "./tar.ts";
 
-export interface Reader {
+export interface FileVisitor {
   /** Reads one file to its end. `path` has its name in each archive around it, outermost first. */
   onFile(path: readonly string[], chunks: Chunks): Promise<void>;
   onGap(path: readonly string[], kind: "failed" | "skipped", reason: string): void;
@@ -35,7 +35,7 @@ const unsupported = Object.entries({
 const otherBytes = { held: 8 << 20, overlap: 512 << 10 };
 
 interface Place {
-  readonly reader: Reader;
+  readonly reader: FileVisitor;
   readonly path: readonly string[];
   readonly depth: number;
   /** Shared by everything inside one input. */
@@ -43,7 +43,7 @@ interface Place {
 }
 
 /** Reports every failure to the reader. */
-export function readContent(chunks: Chunks, reader: Reader): Promise<void> {
+export function readContent(chunks: Chunks, reader: FileVisitor): Promise<void> {
   return guarded(chunks, { reader, path: [], depth: 0, expanded: { bytes: 0 } });
 }
 

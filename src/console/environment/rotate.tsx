@@ -14,7 +14,7 @@ import {
   type SetupResult,
 } from "../../features/rotation/shared/apply-setup.ts";
 import { SetupRejected } from "../../features/environments/shared/login-account.ts";
-import { readSources, type Reader } from "../../features/rotation/shared/surroundings.ts";
+import { readSources, type SetupClient } from "../../features/rotation/shared/surroundings.ts";
 import { call, type Operation, type RequestOf, type ResponseOf } from "../api.ts";
 import { queryClient } from "../ui/calls.ts";
 import { Dialog } from "../ui/dialog.tsx";
@@ -128,7 +128,7 @@ export function RotateDialog({ prefix, name, onClose }: Props): ReactNode {
 }
 
 /** Reads are audited, so a change in the form does not repeat them. Only the dialog keeps them. */
-function rememberingReader(): Reader {
+function rememberingReader(): SetupClient {
   const responses = new Map<string, Promise<unknown>>();
   const once =
     <Op extends Operation>(operation: Op) =>
@@ -147,7 +147,7 @@ function rememberingReader(): Reader {
 }
 
 interface PlanRequest extends Pick<Props, "prefix" | "name"> {
-  readonly reader: Reader;
+  readonly reader: SetupClient;
   readonly choices: RotationChoices;
 }
 

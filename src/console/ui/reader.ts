@@ -1,10 +1,10 @@
 // The calls that the shared rules of environments make, through the console.
-import type { Reader } from "../../features/environments/shared/read-definitions.ts";
+import type { EnvironmentClient } from "../../features/environments/shared/read-definitions.ts";
 import type { planShares } from "../../features/environments/shared/shares.ts";
 import { call } from "../api.ts";
 import { read } from "./calls.ts";
 
-export const reader: Reader = {
+export const reader: EnvironmentClient = {
   checkPermissions: (request = {}) => read("CheckPermissions", request),
   describeSecret: (request) => read("DescribeSecret", request),
   getEnvironment: (request = {}) => read("GetEnvironment", request),

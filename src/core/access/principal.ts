@@ -120,7 +120,7 @@ export interface ConsoleGrant {
 }
 
 /** The key under which a caller's quotas are counted: all sessions of a role share one. */
-export function shareOf({ arn, session, token }: Principal): string {
+export function quotaKeyOf({ arn, session, token }: Principal): string {
   // Anyone can get a token from a public issuer, and must not use up the quota of its other users.
   if (token !== undefined) return `${arn} ${token.identity.subject}`;
   return session?.role.id ?? arn;
@@ -168,7 +168,11 @@ export interface SignIn {
   readonly binding?: { readonly provider: string; readonly id: string } | undefined;
   /** The console credentials that the caller presented, and whose revocations list them. */
   readonly console?:
-    | { readonly share: string; readonly grants: readonly Pick<ConsoleGrant, "id" | "issuedAt">[] }
+    | {
+        /** The principal's `quotaKeyOf`. Issued session tokens have it under this name. */
+        readonly share: string;
+        readonly grants: readonly Pick<ConsoleGrant, "id" | "issuedAt">[];
+      }
     | undefined;
 }
 

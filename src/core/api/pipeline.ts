@@ -9,7 +9,7 @@
 //
 // A transport holds only a `Pipeline`. Its handlers are private, and only authentication returns
 // the type that has `call` and `stream`, so no transport can skip a guard.
-import { shareOf, type Principal } from "../access/principal.ts";
+import { quotaKeyOf, type Principal } from "../access/principal.ts";
 import type { AuditFields } from "../audit/audit-event.ts";
 import { assert, InvariantViolation } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -297,13 +297,13 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
       const record = audit.begin(operation, caller, draft);
       let response: object;
       try {
-        this.#limitRate(shareOf(caller.principal), operation);
+        this.#limitRate(quotaKeyOf(caller.principal), operation);
         if (operation === "GetSecretValue") {
           record.anticipate((reader) => handlers.expectedRead(reader, draft));
         }
         response = await handlers.dispatcher.call(operation, record.caller, draft);
         const reads = record.countReads();
-        if (reads) this.#limitRate(shareOf(caller.principal), "GetSecretValue", reads);
+        if (reads) this.#limitRate(quotaKeyOf(caller.principal), "GetSecretValue", reads);
       } catch (thrown) {
         const write = { error: thrown, caller: record.caller, duringMove: this.#head.duringMove };
         const handled = await holdIfMisdirected(this.#deps.misdirected, write);
@@ -362,7 +362,7 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
 
   async recordLogin(parameters: AuditFields, time: CallTime): Promise<void> {
     this.#operation = "ConsoleLogin";
-    this.#limitRate(shareOf(this.principal), "CreateConsoleLink");
+    this.#limitRate(quotaKeyOf(this.principal), "CreateConsoleLink");
     await this.#deps.audit.login(this.#caller(time, undefined), parameters);
     this.#deps.metrics.countRequest(this.#operation, "ok");
   }
@@ -396,8 +396,8 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
     (this.denials ??= []).push(decision);
   };
 
-  #limitRate(share: string, call: CallName, further?: number): void {
-    const refusal = this.#deps.rates.admit(share, call, further);
+  #limitRate(quotaKey: string, call: CallName, further?: number): void {
+    const refusal = this.#deps.rates.admit(quotaKey, call, further);
     if (refusal !== undefined) throw new RefusedError(refusal);
   }
 

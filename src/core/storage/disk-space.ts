@@ -24,11 +24,11 @@ const lowBytesMin = 32 * mebibyte;
 
 /** Caps the settings for a disk of `totalBytes`, so that a small disk keeps space for data. */
 export function spaceLimitsFor(totalBytes: number, wanted: SpaceSettings): SpaceSettings {
-  const share = (part: number, least: number): number =>
+  const partOfDisk = (part: number, least: number): number =>
     Math.floor(Math.min(Math.max(totalBytes / part, least), totalBytes / 4));
   return {
-    reserveBytes: Math.min(wanted.reserveBytes, share(20, reserveBytesMin)),
-    lowBytes: Math.min(wanted.lowBytes, share(10, lowBytesMin)),
+    reserveBytes: Math.min(wanted.reserveBytes, partOfDisk(20, reserveBytesMin)),
+    lowBytes: Math.min(wanted.lowBytes, partOfDisk(10, lowBytesMin)),
   };
 }
 

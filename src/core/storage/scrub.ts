@@ -124,7 +124,7 @@ async function paced<Result>(steps: Generator<number, Result>, pace: Pace): Prom
 export interface PaceDeps {
   readonly bytesPerSecond: number;
   /** The maximum fraction of one CPU to use. */
-  readonly share?: number;
+  readonly cpuFraction?: number;
   readonly monotonicMs: () => number;
   /** Waits for `ms`. If it rejects, the scrub stops with that error. */
   readonly pause: (ms: number) => Promise<void>;
@@ -132,7 +132,7 @@ export interface PaceDeps {
 
 /** How long to work between pauses. */
 const sliceMs = 1.5;
-const usualShare = 0.05;
+const usualCpuFraction = 0.05;
 
 export class Pace {
   readonly #deps: PaceDeps;
@@ -151,8 +151,8 @@ export class Pace {
     const forBytesMs = (this.#bytes / this.#deps.bytesPerSecond) * 1000;
     // Pause after each time slice, or once the byte rate limit calls for at least 10 ms.
     if (workedMs < sliceMs && forBytesMs < 10) return undefined;
-    const { share = usualShare } = this.#deps;
-    return this.#rest(Math.ceil(Math.max(forBytesMs, workedMs / share) - workedMs));
+    const { cpuFraction = usualCpuFraction } = this.#deps;
+    return this.#rest(Math.ceil(Math.max(forBytesMs, workedMs / cpuFraction) - workedMs));
   }
 
   async #rest(ms: number): Promise<void> {

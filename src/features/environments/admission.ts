@@ -3,7 +3,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Clock } from "../../base/clock.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { shareOf } from "../../core/access/principal.ts";
+import { quotaKeyOf } from "../../core/access/principal.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
 
 /** Listed in docs/reference/limits.md. One principal may fill half of the queue. */
@@ -48,7 +48,7 @@ export class Admission {
   }
 
   #wait({ principal, signal }: Caller, bytes: number): Promise<void> {
-    const [share, { queueBytes }] = [shareOf(principal), admissionLimits];
+    const [share, { queueBytes }] = [quotaKeyOf(principal), admissionLimits];
     const line = this.#lines.get(share) ?? { waiting: new Set(), bytes: 0 };
     if (this.#bytes + bytes > queueBytes || line.bytes + bytes > queueBytes / 2) {
       throw refuseCall("overloaded", { full: "environment_reads" });

@@ -1,6 +1,6 @@
 // The one way in which a caller's read of an environment is served: from the cache, or in its turn.
 // The call's barrier and the operation's own requirements have passed by then.
-import { shareOf } from "../../core/access/principal.ts";
+import { quotaKeyOf } from "../../core/access/principal.ts";
 import type { Metric } from "../../core/observability/node-metrics.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
 import type { Authorize } from "../../core/services/authorization/authorization.ts";
@@ -151,7 +151,7 @@ function keysOf(call: OperationCall, { target, variant }: Pick<Read<never>, "tar
     targetKey(call, target),
     variant,
     principal.kind,
-    shareOf(principal),
+    quotaKeyOf(principal),
     Math.floor(now / dayMs),
     ...ids,
   ].join("\n");

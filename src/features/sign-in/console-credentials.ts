@@ -1,7 +1,7 @@
 // The credentials that the web console issues: session cookies, single-use links, and the tokens of
 // `holdfast login --sso`. Each contains its principal, encrypted under the region's keys, so any
 // unsealed node can verify it. The region stores only revocations, until some time after expiry.
-import { shareOf, type ConsoleGrant, type Principal } from "../../core/access/principal.ts";
+import { quotaKeyOf, type ConsoleGrant, type Principal } from "../../core/access/principal.ts";
 import { textOf, utf8 } from "../../base/bytes.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -193,7 +193,7 @@ function revoke(call: OperationCall): Promise<"revoked" | "revoked before"> {
   const grant = principal.console;
   return changeRecords(call, (records) => {
     if (grant === undefined) return "revoked";
-    const before = records.get(recordTables.consoleRevocations, shareOf(principal));
+    const before = records.get(recordTables.consoleRevocations, quotaKeyOf(principal));
     if (isRevoked(grant, before)) return "revoked before";
     const now = call.deps.clock.now();
     const { id, issuedAt, expiresAt } = grant;
@@ -204,7 +204,7 @@ function revoke(call: OperationCall): Promise<"revoked" | "revoked before"> {
       revoked: all.slice(0, maxRevocations),
       issuedThrough: all[maxRevocations]?.issuedAt ?? before?.issuedThrough ?? 0,
     };
-    records.put(recordTables.consoleRevocations, shareOf(principal), after);
+    records.put(recordTables.consoleRevocations, quotaKeyOf(principal), after);
     return "revoked";
   });
 }

@@ -120,7 +120,7 @@ function messageOf(error: unknown): string {
 
 const dayMs = 86_400_000;
 const longestMs = 30 * dayMs;
-const shareOfLife = 5;
+const lifeDivisor = 5;
 
 interface ExpiryWarningDeps {
   readonly use: string;
@@ -128,7 +128,7 @@ interface ExpiryWarningDeps {
 }
 
 export function expiresSoon({ from, until }: Validity, now: EpochMs): boolean {
-  return until - now <= Math.min((until - from) / shareOfLife, longestMs);
+  return until - now <= Math.min((until - from) / lifeDivisor, longestMs);
 }
 
 export class ExpiryWarnings {

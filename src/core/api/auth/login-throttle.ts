@@ -41,8 +41,8 @@ interface LoginThrottleDeps {
 
 /** The maximum number of networks, and of access keys, that are tracked. */
 const maxCachedKeys = 10_000;
-/** One network may hold at most 1/`networkShare` of the waiting slots. */
-const networkShare = 8;
+/** One network may hold at most 1/`networkDivisor` of the waiting slots. */
+const networkDivisor = 8;
 
 export class LoginThrottle {
   readonly #clock: Pick<Clock, "monotonicMs">;
@@ -79,7 +79,7 @@ export class LoginThrottle {
       return refuseCall("rate_exceeded", { of: "waiting_sign_ins" });
     }
     const ofNetwork = this.#waiting.get(network) ?? 0;
-    if (ofNetwork * networkShare >= waiting) {
+    if (ofNetwork * networkDivisor >= waiting) {
       return refuseCall("rate_exceeded", { of: "waiting_sign_ins_per_address" });
     }
     this.#waitingInAll += 1;

@@ -59,8 +59,8 @@ const waitingMax = 20_000;
 const maxRounds = 64;
 /** Rounds overlap from this round trip on. */
 const distantMs = 10;
-/** Overlapping rounds begin this share of the round trip apart, and at least `minMs`. */
-const spacing = { share: 1 / 32, minMs: 2 };
+/** Overlapping rounds begin this fraction of the round trip apart, and at least `minMs`. */
+const spacing = { fraction: 1 / 32, minMs: 2 };
 
 /** The Raft state and applied index of the node that serves the reads. */
 interface Progress {
@@ -77,7 +77,7 @@ export function isReadPredictable({ state, applied }: Progress): boolean {
   return !isAlone && knownLeader(state) !== undefined && applied === state.log.lastIndex;
 }
 
-interface Reader {
+interface PendingRead {
   readonly passage: Passage;
   readonly deadlineMs: number;
   readonly resolve: (applied: LogIndex) => void;
@@ -86,7 +86,7 @@ interface Reader {
 
 interface Round {
   readonly readId: number;
-  readers: readonly Reader[];
+  readers: readonly PendingRead[];
   readonly startedMs: number;
 }
 
@@ -109,7 +109,7 @@ interface ReadRoundsDeps {
 export class ReadRounds {
   readonly #deps: ReadRoundsDeps;
   readonly #turnstile: Turnstile;
-  #next: Reader[] = [];
+  #next: PendingRead[] = [];
   /** The rounds in flight, oldest first. */
   #rounds: Round[] = [];
   #nextId: number;
@@ -120,7 +120,7 @@ export class ReadRounds {
   /** The index last passed to `applied`. */
   #applied = 0;
   /** Confirmed rounds that wait for this node to apply up to their index. */
-  #applying: { readonly index: LogIndex; readonly readers: readonly Reader[] }[] = [];
+  #applying: { readonly index: LogIndex; readonly readers: readonly PendingRead[] }[] = [];
 
   constructor(deps: ReadRoundsDeps) {
     this.#deps = deps;
@@ -231,14 +231,14 @@ export class ReadRounds {
     while (this.#rounds[0]?.readers.length === 0) this.#rounds.shift();
   }
 
-  #release({ passage, resolve, reject }: Reader, applied: LogIndex): void {
+  #release({ passage, resolve, reject }: PendingRead, applied: LogIndex): void {
     this.#turnstile.pass(passage, () => {
       if (this.#isClosed) reject(refuseCall("no_leader", {}));
       else resolve(logIndex(Math.max(applied, this.#applied)));
     });
   }
 
-  #expire(readers: readonly Reader[], nowMs: number, hasLeader: () => boolean): Reader[] {
+  #expire(readers: readonly PendingRead[], nowMs: number, hasLeader: () => boolean): PendingRead[] {
     const late = readers.filter((reader) => reader.deadlineMs <= nowMs);
     if (late.length === 0) return [...readers];
     for (const reader of late) {
@@ -264,7 +264,7 @@ export class ReadRounds {
   #overlap({ startedMs }: Round): void {
     if (this.#isTimerSet || this.#rounds.length >= maxRounds) return;
     this.#isTimerSet = true;
-    const dueMs = startedMs + Math.max(spacing.minMs, spacing.share * this.#roundTripMs);
+    const dueMs = startedMs + Math.max(spacing.minMs, spacing.fraction * this.#roundTripMs);
     this.#deps.later(Math.max(0, Math.ceil(dueMs - this.#deps.monotonicMs())), () => {
       this.#isTimerSet = false;
       if (this.#next.length > 0) this.#begin();

@@ -70,7 +70,7 @@ export interface SelfWatchDeps {
 export const walkedAtStart = 50_000;
 
 /** Faster than a scrub, because a row that vanished goes undetected until the walk ends. */
-const walkPace = { bytesPerSecond: 64 * 1024 * 1024, share: 0.25 };
+const walkPace = { bytesPerSecond: 64 * 1024 * 1024, cpuFraction: 0.25 };
 
 /** The approximate size of a report. */
 const reportBytes = 256;
@@ -278,7 +278,7 @@ export class SelfWatch {
     const { bytesPerSecond, firstMs, everyMs } = settings.scrub;
     const { signal } = this.#ending;
     const wait = (ms: number): Promise<void> => pause(ms, undefined, { signal });
-    const paced = (pace: Pick<PaceDeps, "bytesPerSecond" | "share">): Pace =>
+    const paced = (pace: Pick<PaceDeps, "bytesPerSecond" | "cpuFraction">): Pace =>
       new Pace({ ...pace, monotonicMs, pause: wait });
     try {
       if (!store.isWalked) await this.#distrustOnDamage(store.walk(paced(walkPace)));

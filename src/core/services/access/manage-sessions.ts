@@ -6,7 +6,7 @@ import {
   type Session,
   type SessionPolicy,
   type SessionRole,
-  shareOf,
+  quotaKeyOf,
   type SignIn,
   federatedPersonOf,
 } from "../../access/principal.ts";
@@ -135,7 +135,7 @@ function signInOf(principal: Principal): SignIn | undefined {
   const grants = [principal.console, principal.console?.parent].flatMap((grant) =>
     grant === undefined ? [] : [{ id: grant.id, issuedAt: grant.issuedAt }],
   );
-  const own = grants.length === 0 ? undefined : { share: shareOf(principal), grants };
+  const own = grants.length === 0 ? undefined : { share: quotaKeyOf(principal), grants };
   const console = inherited?.console ?? own;
   return (binding ?? console) && { binding, console };
 }

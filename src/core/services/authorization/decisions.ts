@@ -1,6 +1,6 @@
 // The reasons for recent denials, kept on the node that denied. Only messages are stored, because a
 // request may contain a secret value and must not outlive its response.
-import { shareOf } from "../../access/principal.ts";
+import { quotaKeyOf } from "../../access/principal.ts";
 import { hex } from "../../../base/bytes.ts";
 import type { Entropy } from "../../../base/entropy.ts";
 import type { EpochMs } from "../../../base/ids.ts";
@@ -30,10 +30,10 @@ interface DeniedCaller extends Pick<Caller, "onDenied"> {
   readonly principal: Caller["principal"] | undefined;
 }
 
-const unauthenticatedShare = "";
+const unauthenticatedKey = "";
 
 /** One caller's stored denials, oldest first. */
-interface Share {
+interface CallerDenials {
   readonly decisions: Map<string, StoredDecision>;
   characters: number;
 }
@@ -45,7 +45,7 @@ interface Share {
 export class Decisions {
   readonly #nodeId: string;
   readonly #entropy: Pick<Entropy, "bytes">;
-  readonly #shares = new Map<string, Share>();
+  readonly #byCaller = new Map<string, CallerDenials>();
   #characters = 0;
 
   constructor(nodeId: string, entropy: Pick<Entropy, "bytes">) {
@@ -58,7 +58,7 @@ export class Decisions {
     { principal, onDenied }: DeniedCaller,
     { decidedAt, reasons, restricted }: StoredDecision,
   ): string {
-    const shareKey = principal === undefined ? unauthenticatedShare : shareOf(principal);
+    const quotaKey = principal === undefined ? unauthenticatedKey : quotaKeyOf(principal);
     const id = `${this.#nodeId}/${hex(this.#entropy.bytes(8))}`;
     const decision = {
       decidedAt,
@@ -67,17 +67,17 @@ export class Decisions {
         restricted: { ...restricted, redacted: restricted.redacted.slice(0, maxReasons) },
       }),
     };
-    const share = this.#shares.get(shareKey) ?? { decisions: new Map(), characters: 0 };
-    this.#shares.set(shareKey, share);
-    share.decisions.set(id, decision);
-    this.#count(share, charactersOf(decision));
+    const denials = this.#byCaller.get(quotaKey) ?? { decisions: new Map(), characters: 0 };
+    this.#byCaller.set(quotaKey, denials);
+    denials.decisions.set(id, decision);
+    this.#count(denials, charactersOf(decision));
     while (this.#characters > maxCharacters) this.#evictOne();
     onDenied?.(id);
     return id;
   }
 
   find(id: string): StoredDecision | undefined {
-    for (const { decisions } of this.#shares.values()) {
+    for (const { decisions } of this.#byCaller.values()) {
       const found = decisions.get(id);
       if (found !== undefined) return found;
     }
@@ -85,19 +85,19 @@ export class Decisions {
   }
 
   #evictOne(): void {
-    const [shareKey, share] = [...this.#shares].reduce((largest, other) =>
+    const [quotaKey, denials] = [...this.#byCaller].reduce((largest, other) =>
       other[1].characters > largest[1].characters ? other : largest,
     );
-    const [oldest] = share.decisions;
+    const [oldest] = denials.decisions;
     if (oldest === undefined) return;
     const [id, decision] = oldest;
-    share.decisions.delete(id);
-    this.#count(share, -charactersOf(decision));
-    if (share.decisions.size === 0) this.#shares.delete(shareKey);
+    denials.decisions.delete(id);
+    this.#count(denials, -charactersOf(decision));
+    if (denials.decisions.size === 0) this.#byCaller.delete(quotaKey);
   }
 
-  #count(share: Share, characters: number): void {
-    share.characters += characters;
+  #count(denials: CallerDenials, characters: number): void {
+    denials.characters += characters;
     this.#characters += characters;
   }
 }

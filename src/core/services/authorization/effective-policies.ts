@@ -8,7 +8,7 @@ import type { ConsoleRevocations, AccessTag } from "../../../generated/record-ty
 import type { ContextTag } from "../../access/access-attributes.ts";
 import {
   federatedPersonOf,
-  shareOf,
+  quotaKeyOf,
   type ConsoleGrant,
   type Principal,
   type Session,
@@ -93,7 +93,7 @@ function grantEndReason(
   now: EpochMs,
 ): "expired" | "revoked" | undefined {
   if (grant.expiresAt <= now) return "expired";
-  if (isRevoked(grant, known.consoleRevocations(shareOf(principal)))) return "revoked";
+  if (isRevoked(grant, known.consoleRevocations(quotaKeyOf(principal)))) return "revoked";
   if (grant.sessionsEnded !== sessionsEndedOf(principal, known)) return "revoked";
   if (isPersonRevoked(principal.person, known)) return "revoked";
   // A role session from single sign-on is revoked when its binding is removed.

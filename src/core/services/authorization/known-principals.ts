@@ -214,7 +214,7 @@ export class KnownPrincipals {
     return this.#tokens(id, (view) => readRecord(view, recordTables.accessToken, id));
   }
 
-  /** The revoked console credentials of a principal. `id` is the principal's `shareOf`. */
+  /** The revoked console credentials of a principal. `id` is the principal's `quotaKeyOf`. */
   consoleRevocations(id: string): ConsoleRevocations | undefined {
     return this.#revocations(id, (view) => readRecord(view, recordTables.consoleRevocations, id));
   }

@@ -6,7 +6,7 @@ import type {
 } from "../../../generated/public-contract.ts";
 import { plainTag } from "../../../contract/sensitive.ts";
 import type { Protection, Wanted } from "./changes.ts";
-import { foldersWith, unless, type Reader } from "./read-definitions.ts";
+import { foldersWith, unless, type EnvironmentClient } from "./read-definitions.ts";
 import { foldersIn } from "./load.ts";
 import { isSetting, variablesOf, type Source } from "./variables.ts";
 
@@ -93,7 +93,7 @@ export async function lossIn(
 
 /** A note on the environments that include `folder`, and keep an override under the old name. */
 export async function strandedOverrides(
-  reader: Reader,
+  reader: EnvironmentClient,
   folder: string,
   name: string,
   renamedIn: readonly string[] = [],

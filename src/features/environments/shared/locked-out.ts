@@ -11,7 +11,7 @@ import {
 import { foldersIn } from "./load.ts";
 import { hasVariables, isNamedByValue, variablesOf } from "./variables.ts";
 import { pagesOf } from "../../../contract/pages.ts";
-import { unless, type Reader, type Subject } from "./read-definitions.ts";
+import { unless, type EnvironmentClient, type Subject } from "./read-definitions.ts";
 
 /** Of each added folder. For every one, the server evaluates the policies of all principals. */
 const maxChecked = 50;
@@ -49,7 +49,7 @@ export async function lockedOutBy(
 
 /** The warnings that a proposal's approver would get for making the change directly. */
 export async function lockedOutByProposal(
-  client: Reader,
+  client: EnvironmentClient,
   { proposal, review }: GetProposalResponse,
 ): Promise<readonly string[]> {
   const { folder: home = "", mayDecide = false } = proposal ?? {};
@@ -94,7 +94,10 @@ async function secretsOf({ client, home, variables }: Subject, source: string): 
 }
 
 /** Undefined if the caller may not know. Checks first, because a denied call is audited. */
-async function readersOf(client: Reader, secretId: string): Promise<Readers | undefined> {
+async function readersOf(
+  client: EnvironmentClient,
+  secretId: string,
+): Promise<Readers | undefined> {
   const checks = [{ action: "holdfast:ListSecretAccess", resource: secretId }];
   if ((await client.checkPermissions({ checks })).allowed[0] !== true) return undefined;
   const readers = { names: new Set<string>(), isPartial: false };

@@ -3,7 +3,13 @@ import { batchLimits } from "../../../contract/batch-limits.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { folderOf } from "../../../contract/references.ts";
 import { labelsOf } from "../../../contract/version-labels.ts";
-import { foldersWith, unless, type Reader, type Subject, type Change } from "./read-definitions.ts";
+import {
+  foldersWith,
+  unless,
+  type EnvironmentClient,
+  type Subject,
+  type Change,
+} from "./read-definitions.ts";
 import {
   definitionName,
   definitionTag,
@@ -65,7 +71,7 @@ export function planDeletion(subject: Subject): Deletion {
 
 /** For folders without a definition. Returns a message instead if they cannot get one. */
 export async function firstDefinitions(
-  client: Reader,
+  client: EnvironmentClient,
   wanted: ReadonlyMap<string, Definition>,
 ): Promise<readonly Change[] | string> {
   const changes: Change[] = [];
@@ -114,7 +120,7 @@ export async function extended(
 
 /** For a folder without a definition. It replaces one that is deleted, or was never checked. */
 async function firstDefinition(
-  client: Reader,
+  client: EnvironmentClient,
   folder: string,
   definition: Definition,
 ): Promise<Change> {
@@ -134,7 +140,7 @@ function storedDefinition({ home, folders }: Subject): Pick<Change, "name" | "ex
 }
 
 /** Empty for a folder without a definition. */
-async function includesOf(client: Reader, name: string): Promise<readonly string[]> {
+async function includesOf(client: EnvironmentClient, name: string): Promise<readonly string[]> {
   const source = await unless(missing, client.getEnvironment({ name, view: "secrets" }));
   return source?.folders.at(-1)?.definition?.include ?? [];
 }

@@ -5,7 +5,7 @@ import type { Definition } from "../../../contract/environment-definition.ts";
 import type { LoadedFolder } from "./load.ts";
 import type { Variable } from "./variables.ts";
 
-export type Reader = Pick<
+export type EnvironmentClient = Pick<
   OperationMethods,
   "checkPermissions" | "describeSecret" | "getEnvironment" | "listEnvironments" | "listSecretAccess"
 >;
@@ -16,7 +16,7 @@ export type Change = NonNullable<
 
 /** A folder whose definition is to change, as it was loaded. */
 export interface Subject {
-  readonly client: Reader;
+  readonly client: EnvironmentClient;
   readonly home: string;
   readonly definition: Definition | undefined;
   /** The last is `home`. */
@@ -39,7 +39,7 @@ export const emptyDefinition: Definition = { include: [], uses: [], allow: [] };
 
 /** Those that the caller may describe, by folder. */
 export async function definitionsOf(
-  client: Pick<Reader, "listEnvironments">,
+  client: Pick<EnvironmentClient, "listEnvironments">,
   filter: { readonly prefix?: string | undefined; readonly source?: string },
 ): Promise<Map<string, Definition>> {
   const found = new Map<string, Definition>();
@@ -54,7 +54,7 @@ export async function definitionsOf(
 
 /** Empty if the caller may not list. */
 export async function foldersWith(
-  client: Reader,
+  client: EnvironmentClient,
   filter: Parameters<typeof definitionsOf>[1],
 ): Promise<string[]> {
   return [...((await unless(["access_denied"], definitionsOf(client, filter)))?.keys() ?? [])];

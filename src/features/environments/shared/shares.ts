@@ -9,11 +9,11 @@ import {
   foldersWith,
   unless,
   type Change,
-  type Reader,
+  type EnvironmentClient,
 } from "./read-definitions.ts";
 import type { Definition } from "../../../contract/environment-definition.ts";
 
-type Client = Reader &
+type Client = EnvironmentClient &
   Pick<OperationMethods, "changeSecrets" | "deleteGrant" | "listGrants" | "putGrant">;
 
 export interface Share {
@@ -108,7 +108,7 @@ async function planShare(client: Client, share: Share): Promise<PossibleShare | 
 
 /** An environment that an include of `source` skips, and that a grant on it would open. */
 export async function environmentInside(
-  client: Reader,
+  client: EnvironmentClient,
   source: string,
   granted: string,
 ): Promise<string | undefined> {
@@ -117,7 +117,7 @@ export async function environmentInside(
 }
 
 /** A secret's name could also mean a folder, and its ARN cannot. */
-export async function grantTarget(client: Reader, source: string): Promise<string> {
+export async function grantTarget(client: EnvironmentClient, source: string): Promise<string> {
   return source.endsWith("/")
     ? source
     : ((await client.describeSecret({ secretId: source })).arn ?? "");

@@ -17,7 +17,7 @@ import {
   protectionOf,
   readSources,
   requireNoPolicy,
-  type Reader,
+  type SetupClient,
   type Target,
 } from "./surroundings.ts";
 import { setupVersionPrefix } from "./setup-version.ts";
@@ -86,7 +86,7 @@ export interface RotationPlan {
 }
 
 export interface PlanCalls {
-  readonly reader: Reader;
+  readonly reader: SetupClient;
   /** The project's other environments that share the folder and have no definition. */
   readonly lists: readonly (readonly string[])[];
   /** Has the server check the changes. Returns how many environments it hides from the caller. */

@@ -18,7 +18,7 @@ export interface Target {
   readonly folders?: readonly string[];
 }
 
-export interface Reader extends Describer, PermissionChecker {
+export interface SetupClient extends Describer, PermissionChecker {
   getEnvironment(
     request: Target & { view: "secrets" | "sources" },
   ): Promise<GetEnvironmentResponse>;
@@ -26,7 +26,10 @@ export interface Reader extends Describer, PermissionChecker {
 }
 
 /** Undefined unless the caller may read it all. It asks first: a denied read can raise an alarm. */
-export async function readSources(reader: Reader, target: Target): Promise<Sources | undefined> {
+export async function readSources(
+  reader: SetupClient,
+  target: Target,
+): Promise<Sources | undefined> {
   const listed = foldersIn(await reader.getEnvironment({ ...target, view: "secrets" }));
   if (listed.some(({ isPartial }) => isPartial)) return undefined;
   const names = listed.flatMap(({ secrets, definition }) => [
@@ -42,7 +45,7 @@ export async function readSources(reader: Reader, target: Target): Promise<Sourc
   return { folders, used: response.used.map(secretIn) };
 }
 
-export async function requireNoPolicy(reader: Reader, names: Iterable<string>): Promise<void> {
+export async function requireNoPolicy(reader: SetupClient, names: Iterable<string>): Promise<void> {
   for (const secretId of new Set(names)) {
     if (!(await reader.getResourcePolicy({ secretId })).resourcePolicy) continue;
     throw new SetupRejected(
@@ -54,7 +57,7 @@ export async function requireNoPolicy(reader: Reader, names: Iterable<string>): 
 
 /** For a new secret that takes over the password of `holders`. */
 export async function protectionOf(
-  reader: Reader,
+  reader: SetupClient,
   holders: readonly string[],
 ): Promise<Protection> {
   const protection = await commonProtection(reader, holders);

@@ -7,7 +7,7 @@ import {
   type RotationPlan,
 } from "../../../../src/features/rotation/shared/rotation-setup.ts";
 import { setUp } from "../../../../src/features/rotation/shared/apply-setup.ts";
-import type { Reader } from "../../../../src/features/rotation/shared/surroundings.ts";
+import type { SetupClient } from "../../../../src/features/rotation/shared/surroundings.ts";
 import type { RotationFinding } from "../../../../src/generated/public-contract.ts";
 
 const password = "first-password";
@@ -20,7 +20,7 @@ const keywords = (written: string) => `host=127.0.0.1 user=app password=${writte
 const [elsewhere, alternating] = ["127.0.0.2/reports", { superuser: "admin" }];
 
 type Values = Record<string, string>;
-type Choices = RotationChoices & { shared?: Values; reader?: Partial<Reader> };
+type Choices = RotationChoices & { shared?: Values; reader?: Partial<SetupClient> };
 
 function folderOf(prefix: string, values: Values) {
   const secrets = Object.entries(values).map(([word, value]) => ({
@@ -42,7 +42,7 @@ function planFor(
   const empty = () => Promise.resolve({ environments: [] });
   const usual = { listEnvironments: empty, describeSecret: empty, getResourcePolicy: empty };
   return rotationPlan({ folders, used: [] }, name, choices, {
-    reader: { ...usual, ...reader } as Reader,
+    reader: { ...usual, ...reader } as SetupClient,
     lists: [],
     dryRun: () => Promise.resolve(0),
   });
