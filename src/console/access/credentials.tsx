@@ -4,7 +4,7 @@ import type { ReactNode } from "react";
 import type { Credential } from "../../generated/public-contract.ts";
 import { useCall } from "../ui/calls.ts";
 import { ChangeButton, ShownOnce } from "../ui/change-button.tsx";
-import { unlessEmpty } from "../ui/form.tsx";
+import { unlessEmpty } from "../../base/unless-empty.ts";
 import { ListPanel } from "../ui/panels.tsx";
 import { Secondary } from "../ui/text.tsx";
 import { Loaded } from "../ui/states.tsx";

@@ -7,7 +7,7 @@ import { call } from "../api.ts";
 import { startSignOn, type Session, type Tested } from "../sign-in/session.ts";
 import { useCall } from "../ui/calls.ts";
 import { ChangeButton, Copyable } from "../ui/change-button.tsx";
-import { unlessEmpty } from "../ui/form.tsx";
+import { unlessEmpty } from "../../base/unless-empty.ts";
 import { ListPanel } from "../ui/panels.tsx";
 import { ErrorAlert } from "../ui/states.tsx";
 import { useTask } from "../values/reveal.ts";

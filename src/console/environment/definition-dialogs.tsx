@@ -36,7 +36,7 @@ import { shareText } from "../effects/share-offer.tsx";
 import { queryClient, read } from "../ui/calls.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { TextField } from "../ui/fields.tsx";
-import { unlessEmpty } from "../ui/form.tsx";
+import { unlessEmpty } from "../../base/unless-empty.ts";
 import { notify, notifyError } from "../ui/notifications.tsx";
 import { reader, sharer } from "../ui/reader.ts";
 import { foldersOf, useBatchEffect } from "../effects/effect.tsx";

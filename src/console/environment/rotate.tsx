@@ -18,7 +18,8 @@ import { readSources, type SetupClient } from "../../features/rotation/shared/su
 import { call, type Operation, type RequestOf, type ResponseOf } from "../api.ts";
 import { queryClient } from "../ui/calls.ts";
 import { Dialog } from "../ui/dialog.tsx";
-import { unlessEmpty, useForm } from "../ui/form.tsx";
+import { unlessEmpty } from "../../base/unless-empty.ts";
+import { useForm } from "../ui/form.tsx";
 import { SecretInput } from "../ui/name-inputs.tsx";
 import { notify } from "../ui/notifications.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";

@@ -72,11 +72,6 @@ export function useForm<Key extends string>(fields: Readonly<Record<Key, Field>>
   };
 }
 
-/** For an optional field of a request. */
-export function unlessEmpty(value: string): string | undefined {
-  return value === "" ? undefined : value;
-}
-
 function linesOf(text: string): string[] {
   return text.split("\n").filter((line) => line.trim() !== "");
 }

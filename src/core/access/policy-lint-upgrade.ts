@@ -13,11 +13,11 @@ import {
   isOfCaller,
   isRestricting,
   reachOf,
-  someOf,
   type ActionCatalog,
   type Context,
   type LintFinding,
 } from "./policy-lint.ts";
+import { someOf } from "../../base/text.ts";
 import { parsePolicy, type PolicyKind } from "./policy-parse.ts";
 
 type Change = (statement: PolicyStatement, context: Context) => Generator<string>;
@@ -71,7 +71,7 @@ function* aliases(statement: PolicyStatement, context: Context): Generator<strin
   if (statement.effect === "deny") {
     const isOnAliases = isOfCaller(context) && reachOf(statement, "kms", "alias/") !== "none";
     if (isOnAliases && !coversAll(statement, "key/")) {
-      yield `the Deny of ${someOf(actions)} now applies to aliases too; exclude those that must stay changeable`;
+      yield `the Deny of ${someOf(actions, 3)} now applies to aliases too; exclude those that must stay changeable`;
     }
     return;
   }
@@ -83,7 +83,7 @@ function* aliases(statement: PolicyStatement, context: Context): Generator<strin
   if (isMissing && reachOf(statement, "kms", "key/") !== "none") {
     const fix =
       "allow arn:aws:kms:REGION:ACCOUNT:alias/NAME in an identity policy, without conditions on the key";
-    yield `changes to an alias (${someOf(actions)}) also need permission on the alias; ${fix}`;
+    yield `changes to an alias (${someOf(actions, 3)}) also need permission on the alias; ${fix}`;
   }
 }
 
@@ -192,7 +192,7 @@ function* awsNames(statement: PolicyStatement, context: Context): Generator<stri
       )
       .map(({ action }) => action);
     if (actions.length === 0) continue;
-    const calls = `calls that are authorized as ${someOf([...new Set(actions)])}`;
+    const calls = `calls that are authorized as ${someOf([...new Set(actions)], 3)}`;
     yield `${displayText(item)} now ${isAllow ? "excludes" : "denies"} ${calls}, on every API; remove it to keep them`;
   }
 }
@@ -226,7 +226,7 @@ function* invitations(statement: PolicyStatement, context: Context): Generator<s
       .some((each) => ["user/", "role/"].every((type) => reachOf(each, "iam", type) === "all"));
   if (actions.length === 0 || isUnlimited) return;
   const rights = "no session policy, no permissions boundary, and holdfast:PutPolicy on itself";
-  yield `a caller of ${someOf(actions)} now needs unlimited rights; use a principal with ${rights}`;
+  yield `a caller of ${someOf(actions, 3)} now needs unlimited rights; use a principal with ${rights}`;
 }
 
 function* delegation(statement: PolicyStatement, context: Context): Generator<string> {

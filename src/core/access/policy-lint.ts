@@ -8,6 +8,7 @@ import { displayText } from "./policy-json.ts";
 import { parsePolicy, type PolicyKind } from "./policy-parse.ts";
 import { isCovered, matchesPattern, patternOf, type MatchingAllowance } from "./policy-pattern.ts";
 import { isClaimKey } from "./web-identity.ts";
+import { someOf } from "../../base/text.ts";
 
 export interface LintFinding {
   readonly check:
@@ -144,7 +145,10 @@ function* lintAwsName(
   if (missing.length === 0) return;
   const [effect, fix] = isAllow ? ["grants", "allow"] : ["exempts", "list"];
   const why = "Holdfast authorizes AWS's call as another action";
-  yield ["NoEffect", `${displayText(item)} ${effect} nothing: ${why}; ${fix} ${someOf(missing)}`];
+  yield [
+    "NoEffect",
+    `${displayText(item)} ${effect} nothing: ${why}; ${fix} ${someOf(missing, 3)}`,
+  ];
 }
 
 /** A wildcard for more than aliases, such as `kms:*`, shows no intent to manage them. */
@@ -160,7 +164,7 @@ function* lintAliases(statement: PolicyStatement, context: Context): Generator<F
   const fix = "add arn:aws:kms:REGION:ACCOUNT:alias/NAME to the resources";
   yield [
     "MissingAlias",
-    `${someOf(missing)} must be allowed on the alias as well as on the key; ${fix}`,
+    `${someOf(missing, 3)} must be allowed on the alias as well as on the key; ${fix}`,
   ];
 }
 
@@ -305,11 +309,6 @@ function reachOfPattern(pattern: string, service: string, type: string): Reach {
     return resource.startsWith(type) ? "some" : "none";
   }
   return resource.slice(wildcard) === "*" ? "all" : "some";
-}
-
-export function someOf(names: readonly string[]): string {
-  const more = names.length > 3 ? ` and ${names.length - 3} more` : "";
-  return names.slice(0, 3).join(", ") + more;
 }
 
 function matcher(text: string, { allowance }: Context): (candidate: string) => boolean {

@@ -37,6 +37,7 @@ import type { RowChange, StateView } from "./state-view.ts";
 import { personOf, type Principal } from "../access/principal.ts";
 import { receiptTable } from "./change-secrets.ts";
 import { since } from "../../contract/feature-levels.ts";
+import { unlessEmpty } from "../../base/unless-empty.ts";
 
 export const purgedTable = "journal-purged";
 
@@ -320,10 +321,6 @@ function ruleValues(rules: NonNullable<SecretRecord["rotation"]>["rules"]): read
 
 function wordsOf(has: Readonly<Record<string, boolean>>): readonly string[] {
   return Object.keys(has).filter((word) => has[word]);
-}
-
-function unlessEmpty<Item>(items: readonly Item[]): readonly Item[] | undefined {
-  return items.length === 0 ? undefined : items;
 }
 
 function tagMap(tags: readonly Tag[] = []): ReadonlyMap<string, string> {

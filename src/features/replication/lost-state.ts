@@ -19,6 +19,7 @@ import type { Change } from "../../core/services/secrets/batch-steps.ts";
 import { standbyStatus } from "../../core/services/regions/new-secrets.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { invalidChange } from "../proposals/api.ts";
+import { unlessEmpty } from "../../base/unless-empty.ts";
 
 /** An orphan without its value, which is read only if it is adopted. */
 export type ListedOrphan = Omit<Orphan, "sealedValue"> & { readonly id: string };
@@ -231,8 +232,4 @@ function settingsOf(
     ofValue.length === keys.length && Object.values(texts).every((each) => each === undefined);
   const warning = `${kept.name} has changed since, so it keeps its present key, tags, policy and description. The lost ones differ.`;
   return { ...retagged(ofValue), ...(!isSame && { warning }) };
-}
-
-function unlessEmpty<Item>(items: readonly Item[]): readonly Item[] | undefined {
-  return items.length === 0 ? undefined : items;
 }

@@ -25,6 +25,7 @@ import { bindingIn } from "../authorization/outside-identity.ts";
 import { isOnHold } from "../../storage/recovery-hold.ts";
 import { iamName } from "../../../base/arn.ts";
 import { without } from "../../../base/objects.ts";
+import { unlessEmpty } from "../../../base/unless-empty.ts";
 
 const defaultSeconds = 3_600;
 /** The maximum duration of a session started from another session (AWS: role chaining). */
@@ -138,10 +139,6 @@ function signInOf(principal: Principal): SignIn | undefined {
   const own = grants.length === 0 ? undefined : { share: quotaKeyOf(principal), grants };
   const console = inherited?.console ?? own;
   return (binding ?? console) && { binding, console };
-}
-
-function unlessEmpty<Item>(items: readonly Item[] | undefined): readonly Item[] | undefined {
-  return items?.length === 0 ? undefined : items;
 }
 
 /** Rejects newer session features during an upgrade: a 0.1.0 node would ignore their limits. */

@@ -2,6 +2,7 @@
 import type { HistoryEntry, HistoryUpdate, PurgedRecord } from "../../secrets/history-entry.ts";
 import { counterOf, type Fields } from "./internal-codec.ts";
 import { textOr } from "./message-fields.ts";
+import { unlessEmpty } from "../../../base/unless-empty.ts";
 
 export function historyTo({
   after,
@@ -75,8 +76,4 @@ function entryFrom(field: Fields<"HistoryItem">): HistoryEntry {
 
 function numberOf(field: Fields<"HistoryItem">["atMs"]): number {
   return counterOf(field, "a number of a secret's history");
-}
-
-function unlessEmpty<Item>(items: readonly Item[] | null | undefined): readonly Item[] | undefined {
-  return items?.length ? items : undefined;
 }

@@ -1,5 +1,6 @@
 // Groups exposed secrets by the credential that they hold, so that each row is one thing to change.
 import type { ValuePart } from "../../../generated/public-contract.ts";
+import { someOf } from "../../../base/text.ts";
 
 export interface Holder {
   /** The parts of its current value that are known. Empty if they could not be compared. */
@@ -47,10 +48,9 @@ export function placesIn(
   return fields.length === 0 ? [name] : [...new Set(fields)];
 }
 
-/** For a sentence. */
-export function someOf(names: Iterable<string>): string {
-  const all = [...new Set(names)].sort();
-  return all.slice(0, 20).join(", ") + (all.length > 20 ? ` and ${all.length - 20} more` : "");
+/** Lists up to 20 different names in alphabetical order, and counts the rest. */
+export function formatNames(names: Iterable<string>): string {
+  return someOf([...new Set(names)].sort(), 20);
 }
 
 export const unverified = "changed, not verified";

@@ -9,7 +9,7 @@ import {
   valueReads,
   valueWrites,
 } from "../../../contract/audit-activity.ts";
-import { someOf } from "./credentials.ts";
+import { formatNames } from "./credentials.ts";
 import { batchesOf, type Inquiry, type RegionActivity } from "./inquiry.ts";
 
 /** A version that the person has seen. The target of a reference has an audit record of its own. */
@@ -93,7 +93,7 @@ export function noteGone({ problems }: Inquiry, known: KnownValues, acceptance: 
   const gone = acceptance.remaining(known.gone, "a version that is gone");
   if (gone.length > 0) {
     problems.add(
-      `They saw a version that is gone or cannot be decrypted, so its value may still be in use: ${someOf(gone)}. If it is replaced or was no credential, use --accept with its name or folder.`,
+      `They saw a version that is gone or cannot be decrypted, so its value may still be in use: ${formatNames(gone)}. If it is replaced or was no credential, use --accept with its name or folder.`,
     );
   }
 }
@@ -149,7 +149,7 @@ class Search {
     }
     if (unapplied.size === 0) return;
     this.#inquiry.notes.add(
-      `They proposed or viewed changes whose values are not stored, and so were not searched for: ${someOf([...unapplied])}.`,
+      `They proposed or viewed changes whose values are not stored, and so were not searched for: ${formatNames([...unapplied])}.`,
     );
   }
 
@@ -204,7 +204,9 @@ class Search {
   async findCopies(): Promise<void> {
     const closed = this.#acceptance.remaining(this.unopened.closed, "not searched for copies");
     if (closed.length > 0) {
-      this.#noteUnsearched(`Copies were not searched, because you may not read ${someOf(closed)}.`);
+      this.#noteUnsearched(
+        `Copies were not searched, because you may not read ${formatNames(closed)}.`,
+      );
     }
     if (new Set(this.#keys.values()).size > 1) {
       this.#noteUnsearched(
@@ -260,7 +262,7 @@ class Search {
     }
     if (undecryptable.length === 0) return;
     this.#noteUnsearched(
-      `${region}: These cannot be decrypted, and may hold a copy: ${someOf(undecryptable)}.`,
+      `${region}: These cannot be decrypted, and may hold a copy: ${formatNames(undecryptable)}.`,
     );
   }
 }

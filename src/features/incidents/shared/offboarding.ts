@@ -5,7 +5,7 @@ import { Acceptance, acceptedPerCall } from "./acceptance.ts";
 import { exposedStates } from "../../../contract/audit-activity.ts";
 import type { Inquiry, RegionActivity, Report, Row } from "./inquiry.ts";
 import { isoTime } from "./coverage.ts";
-import { byCredential, placesIn, someOf, type Credential } from "./credentials.ts";
+import { byCredential, placesIn, formatNames, type Credential } from "./credentials.ts";
 import { knownValues, type Exposure, type KnownValues, noteGone } from "./known-values.ts";
 import { creations } from "./creations.ts";
 import { rotateExposed } from "./rotate-exposed.ts";
@@ -186,7 +186,7 @@ async function doubtEarlierReleases(
     ? ""
     : ", or use --accept for each that is not a Redis login";
   inquiry.problems.add(
-    `An earlier release overlooks a previous Redis password that still works, so these were not checked: ${someOf(names)}. Upgrade ${[...earlierReleases].join(", ")}${orAccept}.`,
+    `An earlier release overlooks a previous Redis password that still works, so these were not checked: ${formatNames(names)}. Upgrade ${[...earlierReleases].join(", ")}${orAccept}.`,
   );
 }
 

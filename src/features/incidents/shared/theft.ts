@@ -5,7 +5,7 @@ import { pagesOf } from "../../../contract/pages.ts";
 import { leftOutNote } from "../../../contract/sensitive.ts";
 import { Acceptance, acceptedPerCall, copySearch, unrecordedAcceptance } from "./acceptance.ts";
 import type { Checklist } from "./checklist.ts";
-import { someOf, unverified } from "./credentials.ts";
+import { formatNames, unverified } from "./credentials.ts";
 import { batchesOf, codeOf, type Inquiry, type Report } from "./inquiry.ts";
 import { rowNameOf, StolenItems } from "./stolen-items.ts";
 
@@ -13,7 +13,7 @@ export const unsearchedCopies = "Copies were not searched in the secrets that yo
 const neverReplaced = `This region's keys were never replaced, so nothing was examined. The list begins with ${quotedCommand("server restore", { newKeys: true })} or ${quotedCommand("region forget", { stolen: true })}.`;
 
 export function undecryptableGap(names: readonly string[]): string {
-  return `These cannot be decrypted, so they could not be compared: ${someOf(names)}.`;
+  return `These cannot be decrypted, so they could not be compared: ${formatNames(names)}.`;
 }
 
 export interface TheftOptions {
