@@ -26,7 +26,7 @@ const layers = [
   ["server"],
 ];
 
-/** The `shared` folders of all features are one layer, which both the server and its clients use. */
+/** The `shared` folders of all features are one layer, which the server and its clients use. */
 const shared = "features/*/shared";
 const belowShared = ["base", "generated", "contract"];
 

@@ -55,8 +55,9 @@ const chooseAfterMove: typeof choose = async (environment, purpose, self) => {
       }
       // A token that came through a pipe cannot be read again.
       if (attempt(() => clientOptionsOf(self)) === undefined) throw error;
-      if (tries === 1)
+      if (tries === 1) {
         printWarning("Waiting for a move between regions that may be in progress.", self);
+      }
       await pause(moveWaitMs.betweenTries);
     }
   }
