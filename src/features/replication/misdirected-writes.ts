@@ -21,6 +21,7 @@ const maxWaiting = 256;
 const afterMoveMs = 30_000;
 /** How many secrets of the backlog are examined for a handover. */
 const maxExamined = 100;
+const nextBatch = { withinMs: 1_000, pollMs: 20 };
 
 type Deps = Pick<ServiceJobDeps, "services" | "later">;
 
@@ -58,22 +59,44 @@ export class StandbyWrites implements MisdirectedWrites {
     );
   }
 
-  async hold({ deadlineMs }: Caller): Promise<RefusedError> {
-    const { services, later } = this.#node;
-    if (this.#waiting < maxWaiting) {
-      // The caller keeps half of its time for the retry.
-      const ms = Math.min(waitMs, Math.max(0, deadlineMs - services.clock.monotonicMs()) / 2);
-      this.#waiting += 1;
-      await new Promise<void>((resolve) => void later(ms, resolve));
-      this.#waiting -= 1;
-    }
+  async hold(caller: Caller): Promise<RefusedError> {
+    if (this.#waiting < maxWaiting) await this.#pause(Math.min(waitMs, this.#spareMs(caller)));
     return refuseCall("region_moving", {});
   }
 
-  async isMoving({ deadlineMs }: Caller): Promise<boolean> {
-    const { group } = this.#node.services;
+  /**
+   * A large move hands its secrets over in batches before the active region changes. Between two
+   * batches, the region looks as if a move of only some secrets had ended. So an active region
+   * watches for up to a second for the next batch, before it lets the write fail.
+   */
+  async isMoving(caller: Caller): Promise<boolean> {
+    const { group, identity } = this.#node.services;
     // The leader rejected the write, and this node may not have applied the move yet.
-    await group.readBarrier({ deadlineMs });
+    await group.readBarrier({ deadlineMs: caller.deadlineMs });
+    const isActive = activeRegion(group.view) === identity.region;
+    const watchMs = isActive ? Math.min(nextBatch.withinMs, this.#spareMs(caller)) : 0;
+    for (let waitedMs = 0; ; waitedMs += nextBatch.pollMs) {
+      if (await this.#showsMove()) return true;
+      if (waitedMs >= watchMs) return false;
+      // A full queue is most likely a move's, and a needless retry does less harm than an error.
+      if (this.#waiting >= maxWaiting) return true;
+      await this.#pause(nextBatch.pollMs);
+    }
+  }
+
+  /** The caller keeps half of its time for the retry. */
+  #spareMs({ deadlineMs }: Caller): number {
+    return Math.max(0, deadlineMs - this.#node.services.clock.monotonicMs()) / 2;
+  }
+
+  async #pause(ms: number): Promise<void> {
+    this.#waiting += 1;
+    await new Promise<void>((resolve) => void this.#node.later(ms, resolve));
+    this.#waiting -= 1;
+  }
+
+  async #showsMove(): Promise<boolean> {
+    const { group } = this.#node.services;
     // Secrets are handed over before the active region changes.
     for (const region of identityHome(group.view)?.regions ?? []) {
       const range = { index: "owed", prefix: owedTerm(region), direction: "ascending" } as const;

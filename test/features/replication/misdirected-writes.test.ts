@@ -73,8 +73,10 @@ describe("a write in the wrong region", () => {
 
   it("waits during a handover with at most 255 others, and is not applied", async () => {
     const timers: (() => void)[] = [];
-    const { regions, write } = await switchOver((_ms, callback) => {
-      timers.push(callback);
+    const { regions, write } = await switchOver((ms, callback) => {
+      // The short pauses belong to the last write, which looks for a further handover.
+      if (ms < 100) callback();
+      else timers.push(callback);
       return () => undefined;
     }, "app/");
 
