@@ -1,4 +1,12 @@
-// The definition of an environment, as the value of its secret. docs/reference/formats.md has it.
+// The stored format of an environment's definition, which docs/reference/formats.md specifies.
+//
+// The definition of `shop/prod/` is the secret `shop/prod/.environment`. That secret has the tag
+// `holdfast:environment` and a JSON value such as this one:
+//
+//   {"include": ["shared/"], "uses": ["keys/STRIPE"], "allow": ["NODE_OPTIONS"], "offline": "7d"}
+//
+// The server and its clients use the same parser. It accepts a value as a whole or rejects it, so a
+// mistyped or repeated key is never ignored.
 import { isObject, jsonIfAny, repeatedKeys } from "../base/json-object.ts";
 import { durationMs } from "../base/time-text.ts";
 import type { EnvironmentDefinition } from "../generated/public-contract.ts";
@@ -8,15 +16,17 @@ export interface Definition extends Omit<EnvironmentDefinition, "offline"> {
 }
 
 export const definitionTag = "holdfast:environment";
-const lastPart = ".environment";
+const definitionBaseName = ".environment";
 
 export function definitionName(folder: string): string {
-  return folder + lastPart;
+  return folder + definitionBaseName;
 }
 
-/** The folder that a secret of this name could define. */
+/** Returns `shop/prod/` for `shop/prod/.environment`, and undefined for an ordinary name. */
 export function definedFolder(name: string): string | undefined {
-  return name.endsWith(`/${lastPart}`) ? name.slice(0, -lastPart.length) : undefined;
+  return name.endsWith(`/${definitionBaseName}`)
+    ? name.slice(0, -definitionBaseName.length)
+    : undefined;
 }
 
 interface Tagged {
@@ -24,12 +34,16 @@ interface Tagged {
   readonly tags?: readonly { readonly key?: string | undefined }[] | undefined;
 }
 
-/** Whether a secret has the name and the tag of a definition. */
-export function isMarkedAsDefinition({ name = "", tags = [] }: Tagged): boolean {
-  return definedFolder(name) !== undefined && tags.some(({ key }) => key === definitionTag);
+/** Returns whether a secret has both the name and the tag of a definition. */
+export function isMarkedAsDefinition({ name, tags = [] }: Tagged): boolean {
+  if (name === undefined || definedFolder(name) === undefined) return false;
+  return tags.some(({ key }) => key === definitionTag);
 }
 
-/** What a secret of this name and value includes and uses. Undefined if it can define nothing. */
+/**
+ * Returns the folders that a definition includes and the secrets that it uses, given the name and
+ * value of its secret. Returns undefined if the secret is not a valid definition.
+ */
 export function sourcesIn(name: string, value: unknown): readonly string[] | undefined {
   const folder = definedFolder(name);
   if (folder === undefined || typeof value !== "string") return undefined;
@@ -37,65 +51,83 @@ export function sourcesIn(name: string, value: unknown): readonly string[] | und
   return typeof parsed === "string" ? undefined : [...parsed.include, ...parsed.uses];
 }
 
-/** Whether a secret of this name could be a definition, or hide an environment. */
+/**
+ * Returns whether a secret of this name could define an environment or conflict with one. A name
+ * such as `shop/prod/` conflicts because AWS clients read the environment under that same name.
+ */
 export function concernsDefinition(name: string): boolean {
   return name.endsWith("/") || definedFolder(name) !== undefined;
 }
 
+/** Error messages use this text to explain which names a folder may have. */
 export const folderRule =
   "a folder has up to 500 letters, digits and characters of /_+=.@!-, and its first part is not empty and does not start with !";
 
-/** The feature that a node needs to parse a definition, given its folder and its sources. */
+/**
+ * Returns the feature that a node must support to parse a definition. `names` lists the
+ * definition's folder and sources. A folder that starts with a slash, such as `/shop/prod/`, needs
+ * a later feature level than other folders.
+ */
 export function featureOf(names: readonly string[]): "environments" | "leadingSlash" {
   return names.some((name) => /^\/.*\/$/.test(name)) ? "leadingSlash" : "environments";
 }
 
-/** Listed in docs/reference/limits.md. */
-const lists = {
+/**
+ * These are the rules for each list in a definition. docs/reference/limits.md repeats the limits.
+ */
+const listRules = {
   include: {
     max: 8,
     form: /^\/?[\w+=.@-][\w/+=.@!-]{0,500}\/$/,
-    of: "folders that end with a slash",
+    entries: "folders that end with a slash",
   },
-  uses: { max: 100, form: /^[\w/+=.@!-]{1,512}$/, of: "names of secrets" },
-  allow: { max: 100, form: /^[\w.-]{1,256}$/, of: "names of variables" },
+  uses: { max: 100, form: /^[\w/+=.@!-]{1,512}$/, entries: "names of secrets" },
+  allow: { max: 100, form: /^[\w.-]{1,256}$/, entries: "names of variables" },
 } as const;
 
 const maxOffline = "30d";
-const keys = [...Object.keys(lists), "offline"];
+const knownKeys = [...Object.keys(listRules), "offline"];
 
 function isOfflinePeriod(value: unknown): boolean {
-  const ms = typeof value === "string" ? durationMs(value) : NaN;
+  if (typeof value !== "string") return false;
+  const ms = durationMs(value);
   return ms > 0 && ms <= durationMs(maxOffline);
 }
 
+/**
+ * Returns the JSON text to store for a definition. Only the keys that are named here are written,
+ * so add any new key here as well as to the parser.
+ */
 export function definitionText({ include, uses, allow, offline }: Partial<Definition>): string {
-  const fields = Object.entries({ include, uses, allow }).filter(([, list]) =>
-    Boolean(list?.length),
-  );
-  return JSON.stringify({ ...Object.fromEntries(fields), offline });
+  const lists = Object.entries({ include, uses, allow });
+  const nonEmptyLists = lists.filter(([, list]) => Boolean(list?.length));
+  return JSON.stringify({ ...Object.fromEntries(nonEmptyLists), offline });
 }
 
-/** Returns why it is malformed instead, without quoting it. */
+/**
+ * Parses the definition of `folder`. If the text is malformed, the result is a string that says
+ * why. That string never quotes the text, which is the value of a secret.
+ */
 export function parseDefinition(folder: string, text: string): Definition | string {
   const content = jsonIfAny(text);
-  if (!lists.include.form.test(folder)) {
+  if (!listRules.include.form.test(folder)) {
     return `its folder does not have a valid name: ${folderRule}`;
   }
   if (!isObject(content)) return "it is not a JSON object";
-  if (repeatedKeys(text).next().done !== true) return "it has a key twice";
-  if (!Object.keys(content).every((key) => keys.includes(key))) {
-    return `it has a key other than ${keys.join(", ")}`;
+  const hasRepeatedKey = repeatedKeys(text).next().done !== true;
+  if (hasRepeatedKey) return "it has a key twice";
+  if (!Object.keys(content).every((key) => knownKeys.includes(key))) {
+    return `it has a key other than ${knownKeys.join(", ")}`;
   }
   const definition = { include: [], uses: [], allow: [], ...content } as Definition;
-  for (const [key, { max, form, of }] of Object.entries(lists)) {
+  for (const [key, { max, form, entries }] of Object.entries(listRules)) {
     const list: unknown = Reflect.get(definition, key);
     const isValid =
       Array.isArray(list) &&
       list.length <= max &&
       new Set(list).size === list.length &&
       list.every((each) => typeof each === "string" && form.test(each));
-    if (!isValid) return `"${key}" must be a list of at most ${max} different ${of}`;
+    if (!isValid) return `"${key}" must be a list of at most ${max} different ${entries}`;
   }
   if ("offline" in content && !isOfflinePeriod(content["offline"])) {
     return `"offline" must be a duration such as 12h or 7d, of at most ${maxOffline}`;

@@ -1,25 +1,43 @@
-// Whether a stored value is a setting according to its secret's mark.
+// Decides how a secret's mark applies to one of its values.
+//
+// The mark is the tag `holdfast:plain`, which declares a value to be a setting and so not
+// sensitive. A tag stays when the value is replaced. The mark `auto` therefore applies only to a
+// value that looks like a setting: if `shop/dev/PORT` changes from `3000` to a password, the new
+// value is treated as sensitive.
 import { jsonFields, plainValue } from "../base/json-object.ts";
 import { looksLikeSetting } from "./obvious-settings.ts";
 import { autoMark } from "./sensitive.ts";
 
 interface MarkedValue {
   readonly name: string;
-  /** The value of the secret's tag `holdfast:plain`. */
+  /** The mark is absent if the secret has no tag `holdfast:plain`. */
   readonly mark?: string | undefined;
   readonly value?: string | Uint8Array | undefined;
 }
 
-/** The mark as it applies to one stored value of the secret. */
+/**
+ * Returns the mark to pass to `sensitivityOf` for one value. The mark `auto` becomes `true` if the
+ * value looks like a setting. In every other case, the mark is returned unchanged.
+ */
 export function markFor({ name, mark, value }: MarkedValue): string | undefined {
   if (mark !== autoMark || typeof value !== "string") return mark;
-  const isObvious = looksLikeSetting(name.replace(/^.*\//, ""), wrappedValue(name, value) ?? value);
-  return isObvious ? "true" : mark;
+  const unwrapped = wrappedValue(name, value) ?? value;
+  return looksLikeSetting(baseName(name), unwrapped) ? "true" : mark;
 }
 
-/** The value in an object whose only key is the last part of the secret's name. */
+/**
+ * Returns the value inside a wrapper, or undefined if the text is not a wrapper. A wrapper is a
+ * JSON object whose only key is the last part of the secret's name, such as `{"SENTRY_DSN": ""}` in
+ * `shop/dev/SENTRY_DSN`. Holdfast stores a variable in this way if its value is empty, or if its
+ * name has no capital letter.
+ */
 export function wrappedValue(secretName: string, text: string): string | undefined {
   const fields = jsonFields(text);
-  const json = fields?.size === 1 ? fields.get(secretName.replace(/^.*\//, "")) : undefined;
+  if (fields?.size !== 1) return undefined;
+  const json = fields.get(baseName(secretName));
   return json === undefined ? undefined : plainValue(json);
+}
+
+function baseName(secretName: string): string {
+  return secretName.replace(/^.*\//, "");
 }

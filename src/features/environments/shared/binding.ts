@@ -1,5 +1,17 @@
-// How the variables of an environment meet its references: what `./NAME` means, what an override
-// replaces, and how far a reference may lead.
+// Decides which secret a relative reference means in an environment, and which secrets outside the
+// environment a reference may reach.
+//
+// In an environment with a definition, an override also applies inside inherited values. Suppose
+// that `shop/prod/` includes `shared/`:
+//
+//   shared/DB_URL       postgres://{{holdfast:./DB_HOST}}/shop
+//   shared/DB_HOST      localhost
+//   shop/prod/DB_HOST   db.internal
+//
+// A read of `shop/prod/` binds `./DB_HOST` to `shop/prod/DB_HOST`, so DB_URL gets `db.internal`. A
+// reference to a full name or to a particular version is never redirected.
+//
+// An "origin" is the secret or JSON key that sets a variable, such as `shared/db#password`.
 import { commandLine } from "../../../contract/commands/remedy.ts";
 import {
   folderOf,
@@ -11,46 +23,54 @@ import {
 import type { Binding, Evaluator } from "./evaluator.ts";
 import { isLive, originOf, type Folder, type Variable } from "./variables.ts";
 
-/** Throws `ResolveError` for a variable that two secrets claim. */
+/**
+ * Returns a reference to the variable's origin. Throws `ResolveError` if several origins set the
+ * variable and none of them takes precedence.
+ */
 export function referenceTo(variable: Variable): Reference {
   const { name, secret, key, rivals, prefix } = variable;
   if (rivals.length === 0) return { secretId: secret.name, key };
   const origins = [...rivals, variable].map(originOf).join(" and ");
   const choice = `${name}={{holdfast:./${originOf(variable).slice(prefix.length)}}}`;
+  const remedy = commandLine("set", choice, { environment: prefix });
   throw new ResolveError(
-    `${origins} would each set ${name}. Choose one, for example with: ${commandLine("set", choice, { environment: prefix })}`,
+    `${origins} would each set ${name}. Choose one, for example with: ${remedy}`,
   );
 }
 
-/** The values that are built from the variable get `value` in its place. */
+/**
+ * Makes the evaluator insert `value` wherever another value refers to the variable. For example, a
+ * developer's own DB_HOST from `.env.local` then also appears in DB_URL.
+ */
 export function overrideSources(
   variable: Variable,
   value: Template,
   evaluator: Pick<Evaluator, "override">,
 ): void {
+  if (variable.rivals.length > 0) return;
   for (const { secret, key, prefix } of [variable, ...variable.covered]) {
-    // Another secret of the same folder only shares the name, whereas a shared one is replaced.
-    const isSame = prefix !== variable.prefix || secret === variable.secret;
-    if (isSame && variable.rivals.length === 0) {
-      evaluator.override([{ secretId: secret.name, key }], value);
-    }
+    // An origin in an included folder is the same variable, so the override replaces it too.
+    // Another secret of the same folder only happens to give the same name, and keeps its value.
+    const isSameVariable = prefix !== variable.prefix || secret === variable.secret;
+    if (isSameVariable) evaluator.override([{ secretId: secret.name, key }], value);
   }
 }
 
-/** For each origin that a later folder overrides, the variable that wins. */
+/** Maps each origin that a later folder overrides to the variable that overrides it. */
 export function winnersOf(variables: ReadonlyMap<string, Variable>): ReadonlyMap<string, Variable> {
   const winners = new Map<string, Variable>();
   for (const variable of variables.values()) {
-    for (const source of variable.covered) {
-      if (source.prefix !== variable.prefix) winners.set(originOf(source), variable);
+    for (const origin of variable.covered) {
+      if (origin.prefix !== variable.prefix) winners.set(originOf(origin), variable);
     }
   }
   return winners;
 }
 
 /**
- * With a definition, `./X` is this environment's X, whichever folder the value comes from. Without
- * one there is no binding, and it is the secret beside that value.
+ * Returns the function that redirects an environment's relative references. Returns undefined if
+ * the environment has no definition: `./NAME` then means the secret in the same folder as the
+ * value.
  */
 export function bindingOf(
   folders: readonly Folder[],
@@ -58,56 +78,84 @@ export function bindingOf(
 ): Binding | undefined {
   const home = folders.at(-1);
   if (home?.definition === undefined) return undefined;
-  const live = new Set(
+  const liveSecrets = new Set(
     folders.flatMap(({ secrets }) => secrets.filter(isLive).map(({ name }) => name)),
   );
   const winners = winnersOf(variables);
-  const pointedAt = (
-    reference: Reference,
-    variable: Variable | undefined,
-  ): Reference | undefined => {
-    if (variable === undefined) return undefined;
-    const { secretId, key } = referenceTo(variable);
-    if (key === undefined || reference.key === undefined) {
-      return { ...reference, secretId, key: key ?? reference.key };
-    }
-    throw new ResolveError(
-      `Cannot resolve ${nameOf(reference)}: ${originOf(variable)} is itself a key`,
-    );
-  };
-  const winning = (reference: Reference): Reference =>
-    pointedAt({ ...reference, key: undefined }, winners.get(nameOf(reference))) ??
-    pointedAt(reference, winners.get(reference.secretId)) ??
-    reference;
 
   return (reference, from) => {
-    const { secretId, versionId = reference.versionStage } = reference;
-    if (versionId !== undefined || (from !== undefined && !live.has(from))) return reference;
-    if (live.has(secretId)) return winning(reference);
-    const word = secretId.slice(folderOf(from ?? home.prefix).length);
-    const inherited = folders.map(({ prefix }) => prefix + word).findLast((each) => live.has(each));
-    return (
-      pointedAt(reference, variables.get(word)) ??
-      winning({ ...reference, secretId: inherited ?? secretId })
-    );
+    if (isPinned(reference)) return reference;
+    const isFromOutside = from !== undefined && !liveSecrets.has(from);
+    if (isFromOutside) return reference;
+
+    // The evaluator has already expanded `./NAME` to a name in the folder of `from`.
+    const { secretId } = reference;
+    if (liveSecrets.has(secretId)) return followOverride(reference, winners);
+
+    // That secret does not exist. Look for a variable NAME, and then for a secret NAME in any
+    // folder of the environment.
+    const name = secretId.slice(folderOf(from ?? home.prefix).length);
+    const variable = variables.get(name);
+    if (variable !== undefined) return redirect(reference, variable);
+    const candidates = folders.map(({ prefix }) => prefix + name);
+    const found = candidates.findLast((each) => liveSecrets.has(each));
+    return followOverride({ ...reference, secretId: found ?? secretId }, winners);
   };
 }
 
+/** Returns whether a reference names a particular version, by its ID or by a label. */
+export function isPinned({ versionId, versionStage }: Reference): boolean {
+  return versionId !== undefined || versionStage !== undefined;
+}
+
 /**
- * Whether a definition lets the value of `from` refer to `name`, a secret outside the folders. An
- * inherited value, and what it uses, also follows the `uses` of its own environment.
+ * Redirects a reference if a later folder overrides its target, and otherwise returns it as it is.
+ */
+function followOverride(reference: Reference, winners: ReadonlyMap<string, Variable>): Reference {
+  // If the exact target is overridden, the key is dropped: `shared/db#password` becomes
+  // `shop/prod/DB_PASSWORD`.
+  const exactWinner = winners.get(nameOf(reference));
+  if (exactWinner !== undefined) return redirect({ ...reference, key: undefined }, exactWinner);
+  // If the whole secret is overridden, the key stays: `shared/FLAGS#beta` becomes
+  // `shop/prod/FLAGS#beta`.
+  const secretWinner = winners.get(reference.secretId);
+  return secretWinner === undefined ? reference : redirect(reference, secretWinner);
+}
+
+/**
+ * Points a reference at the variable's origin. Throws `ResolveError` if both have a JSON key,
+ * because a reference cannot select a key inside another key.
+ */
+function redirect(reference: Reference, variable: Variable): Reference {
+  const { secretId, key } = referenceTo(variable);
+  if (key !== undefined && reference.key !== undefined) {
+    throw new ResolveError(
+      `Cannot resolve ${nameOf(reference)}: ${originOf(variable)} is itself a key`,
+    );
+  }
+  return { ...reference, secretId, key: key ?? reference.key };
+}
+
+/**
+ * Returns whether the value of the secret `from` may refer to `name`, a secret outside the
+ * environment's folders. One of these definitions must list `name` under `uses`:
+ *
+ * - The environment's own definition.
+ * - The definition of the included folder that contains `from`. If `shared/` uses `keys/MAIL`,
+ *   then `shared/SMTP_URL` may refer to that secret in every environment that includes `shared/`.
+ * - If `from` is outside the folders too, the definition of an included folder that uses `from`.
  */
 export function isUsable(
   folders: readonly Pick<Folder, "prefix" | "definition">[],
   name: string,
   from: string,
 ): boolean {
-  const [owner] = folders
-    .filter(({ prefix }) => from.startsWith(prefix))
-    .sort((one, other) => other.prefix.length - one.prefix.length);
+  const containing = folders.filter(({ prefix }) => from.startsWith(prefix));
+  const [innermost] = containing.sort((one, other) => other.prefix.length - one.prefix.length);
   return folders.some((folder) => {
-    const { uses = [] } = folder.definition ?? {};
-    const applies = folder === folders.at(-1) || (owner ? folder === owner : uses.includes(from));
+    const uses = folder.definition?.uses ?? [];
+    const isHome = folder === folders.at(-1);
+    const applies = isHome || (innermost ? folder === innermost : uses.includes(from));
     return applies && uses.includes(name);
   });
 }

@@ -1,5 +1,18 @@
-// The one evaluator of references, for the server, the command line and the console. It reads
-// nothing itself: it yields each secret that it needs, so a caller can supply it in any way.
+// Replaces the references in a value with the values to which they lead. The server, the command
+// line and the console all use this evaluator, so a value resolves in the same way everywhere.
+//
+// The evaluator reads no secrets itself. `render` returns a generator that yields a `Need` for each
+// reference, and the caller resumes it with the stored secret. The caller thus decides how to read
+// a secret, and whether the read is allowed. For example, `shop/dev/URL` resolves in these steps:
+//
+//   the evaluator yields   the caller supplies
+//   shop/dev/URL           postgres://{{holdfast:./db#host}}/shop
+//   shop/dev/db#host       {"host": "localhost"}
+//
+// The generator then returns `postgres://localhost/shop`.
+//
+// Evaluation always ends: a cycle, deep nesting or an excessive expansion throws `ResolveError`. An
+// evaluator caches the values that it has resolved, so create a new one when a secret changes.
 import { jsonFields, plainValue } from "../../../base/json-object.ts";
 import { base64Of, binaryInJson } from "../../../base/portable-base64.ts";
 import {
@@ -17,70 +30,112 @@ import {
 import { wrappedValue } from "../../../contract/value-marks.ts";
 import type { Content, FolderSecret, Naming } from "./variables.ts";
 
-/** See docs/reference/limits.md. Both count every substitution, so they bound the work. */
+/**
+ * These limits bound the total work of one evaluator. Every substitution counts toward them, even
+ * if its value is cached. docs/reference/limits.md lists them.
+ */
 const limits = { references: 200_000, bytes: 16 * 1024 * 1024 };
 export const maxSecretsRead = 1_000;
 
-const jsonString = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
+/** Matches each string literal of a JSON text, with its quotes. */
+export const jsonString = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
 
-/** The references that led to a value, outermost first. */
+/** A chain lists the references that the evaluator followed to reach a value, outermost first. */
 type Chain = readonly string[];
 
-/** Without `value`, a reference to it is not followed, and stands for the empty string. */
+/**
+ * Describes a secret that the caller supplies. If the caller omits `value`, the evaluator inserts
+ * an empty string and continues. A caller can thus check the other references without this secret.
+ */
 export interface Stored extends Pick<FolderSecret, "name" | "value" | "mark"> {
-  /** The server has resolved the value, so whatever looks like a reference in it is text. */
+  /**
+   * If this is true, the server has already resolved the value, and the evaluator does not look for
+   * references in it.
+   */
   readonly isResolved?: boolean;
 }
 
+interface StoredValue extends Stored {
+  readonly value: Content;
+}
+
+function hasValue(stored: Stored): stored is StoredValue {
+  return stored.value !== undefined;
+}
+
+/** Asks the caller to supply the secret that `reference` names. */
 export interface Need {
   readonly reference: Reference;
-  /** Ends with this reference. */
+  /** The last entry of the chain is the name of `reference`. */
   readonly chain: Chain;
-  /** The secret whose value has the reference. */
+  /**
+   * This secret's value contains the reference. It is undefined if the reference is in the caller's
+   * own template or in an override.
+   */
   readonly from: string | undefined;
 }
 
-/** Throws `ResolveError`. Answer the same version with the same object, which is parsed once. */
+/**
+ * Represents an evaluation in progress, which can throw `ResolveError` at any step. The caller
+ * should supply the same object each time for the same version, so that its JSON is parsed only
+ * once.
+ */
 export type Steps<Result> = Generator<Need, Result, Stored>;
 
-/** What a `./` reference in the value of `from` means in an environment. */
+/** Redirects a relative reference, found in the secret `from`, to its target in an environment. */
 export type Binding = (reference: Reference, from: string | undefined) => Reference;
 
 interface Observer {
-  /** A reference that is about to be needed. */
+  /**
+   * Receives each reference of a template in advance, so that the caller can read them
+   * concurrently.
+   */
   readonly onAhead?: (reference: Reference) => void;
+  /** Receives the resolved value of each secret or key that holds text. */
   readonly onResolved?: (stored: Stored, key: string | undefined, value: Content) => void;
+  /** Receives each value that a filter has changed, so that the caller can mask that form too. */
   readonly onFiltered?: (value: string) => void;
 }
 
 export class UnresolvedError extends ResolveError {
-  /** For a plan, which speaks of a variable as it would be. */
+  /**
+   * The forecast words the error for a change that is only planned, as in "it refers to
+   * shop/dev/HOST, which would not exist".
+   */
   readonly forecast: string;
 
   constructor(chain: Chain, reason: string, forecast?: string) {
     super(`Cannot resolve ${chain.join(" -> ")}: ${reason}`);
-    this.forecast = forecast ?? `at ${chain.at(-1) ?? ""}, ${reason}`;
+    this.forecast = forecast ?? `at ${lastReference(chain)}, ${reason}`;
   }
 }
 
 export function missingError(chain: Chain, reason: string): UnresolvedError {
-  const forecast = `it refers to ${chain.at(-1) ?? ""}, which would not exist`;
+  const forecast = `it refers to ${lastReference(chain)}, which would not exist`;
   return new UnresolvedError(chain, reason, forecast);
 }
 
+/** Names the innermost reference for a message. An empty chain has nothing to name. */
+function lastReference(chain: Chain): string {
+  return chain.at(-1) ?? "";
+}
+
 export class Evaluator {
-  /** Set it before the first value of an environment that has a definition is rendered. */
+  /** If the environment has a definition, the caller must set this before it renders any value. */
   binding: Binding | undefined;
-  /** The overrides that have been inserted into a value so far. */
+  /** This set collects each override that the evaluator has inserted into a value. */
   readonly usedOverrides = new Set<Template>();
   readonly #naming: Naming;
   readonly #observer: Observer;
-  readonly #fields = new Map<Stored, ReadonlyMap<string, string> | undefined>();
-  readonly #values = new Map<string, Content>();
+  readonly #parsedFields = new Map<Stored, ReadonlyMap<string, string> | undefined>();
+  readonly #resolvedValues = new Map<string, Content>();
   readonly #overrides = new Map<string, Template>();
   readonly #spent = { references: 0, bytes: 0 };
 
-  /** In an environment, a secret that wraps one variable stands for that variable's value. */
+  /**
+   * With the naming `environment`, a reference to the secret `shop/dev/PORT` that holds `{"PORT":
+   * "80"}` gives `80`. With `keys`, it gives the JSON text, unless the reference is relative.
+   */
   constructor(naming: Naming, observer: Observer = {}) {
     this.#naming = naming;
     this.#observer = observer;
@@ -90,13 +145,20 @@ export class Evaluator {
     return this.#render(template, [], undefined);
   }
 
-  /** If `source` is one plain reference, other values that contain it get `value` in its place. */
-  override([source, ...rest]: Template, value: Template): void {
-    if (typeof source !== "object" || rest.length > 0 || source.filter !== undefined) return;
-    this.#overrides.set(nameOf(source), value);
+  /**
+   * Makes the evaluator insert `value` wherever another value refers to `target`. This has no
+   * effect unless `target` consists of exactly one reference without a filter.
+   */
+  override(target: Template, value: Template): void {
+    const [reference] = target;
+    if (target.length !== 1 || typeof reference !== "object") return;
+    if (reference.filter === undefined) this.#overrides.set(nameOf(reference), value);
   }
 
-  /** Binds the template's references, and reports those that it will need. */
+  /**
+   * Applies the binding to the template's relative references, and returns the result. It also
+   * reports to `onAhead` each reference that has no override.
+   */
   announce(template: Template, from?: string): Template {
     return template.map((part) => {
       if (typeof part === "string") return part;
@@ -107,17 +169,22 @@ export class Evaluator {
   }
 
   *#render(template: Template, chain: Chain, from: string | undefined): Steps<Content> {
-    const which = template.length === 1 && chain.length === 0 ? "stored" : "own";
+    // Overrides apply only inside other values. If the caller's whole template is one reference,
+    // the caller is asking for the stored secret itself.
+    const overrides = template.length === 1 && chain.length === 0 ? "ignore" : "apply";
     const parts: Content[] = [];
     for (const part of this.announce(template, from)) {
-      const value =
-        typeof part === "string"
-          ? part.toWellFormed()
-          : this.#filtered(part, yield* this.#insert(part, chain, from, which), chain);
+      let value: Content;
+      if (typeof part === "string") {
+        value = part.toWellFormed();
+      } else {
+        const unfiltered = yield* this.#follow(part, chain, from, overrides);
+        value = this.#applyFilter(part, unfiltered, chain);
+      }
       this.#spend("bytes", value.length);
       parts.push(value);
     }
-    return joined(parts);
+    return concatenate(parts);
   }
 
   #spend(what: keyof typeof limits, amount: number): void {
@@ -126,17 +193,22 @@ export class Evaluator {
     throw new ResolveError(`The references expand to more than ${limits[what]} ${what}`);
   }
 
-  /** `own`: an override applies, except inside itself. */
-  *#insert(
+  /**
+   * Returns the value of one reference, before its filter. `outer` is the chain that led to the
+   * reference.
+   */
+  *#follow(
     reference: Reference,
     outer: Chain,
     from: string | undefined,
-    which: "own" | "stored",
+    overrides: "apply" | "ignore",
   ): Steps<Content> {
     this.#spend("references", 1);
     const name = nameOf(reference);
-    const [override, step] = [this.#overrides.get(name), `the override of ${name}`];
-    if (override !== undefined && which === "own" && !outer.includes(step)) {
+    const override = this.#overrides.get(name);
+    const step = `the override of ${name}`;
+    // An override may refer to the secret that it replaces. That reference gets the stored value.
+    if (override !== undefined && overrides === "apply" && !outer.includes(step)) {
       this.usedOverrides.add(override);
       return yield* this.#render(override, [...outer, step], undefined);
     }
@@ -148,17 +220,20 @@ export class Evaluator {
     if (outer.length > maxDepth) {
       throw new UnresolvedError(chain, `references are nested more than ${maxDepth} deep`);
     }
-    // Also for a known value, because whether it may be followed can depend on `from`.
+    // Yield even if the value is cached, because the caller may allow a reference from one secret
+    // and reject the same reference from another.
     const stored = yield { reference, chain, from };
-    if (stored.value === undefined) return "";
-    // With the depth in the key, the limit holds whichever path reaches a value first.
-    const key = `${outer.length} ${reference.isRelative ?? ""} ${name}`;
-    const value = this.#values.get(key) ?? (yield* this.#resolve(reference, stored, chain));
-    this.#values.set(key, value);
+    if (!hasValue(stored)) return "";
+    // The cache key includes the depth. Otherwise a value that was first reached through a short
+    // chain would escape the limit on nesting when a longer chain reaches it.
+    const cacheKey = `${outer.length} ${reference.isRelative ? "./" : ""} ${name}`;
+    const value =
+      this.#resolvedValues.get(cacheKey) ?? (yield* this.#resolve(reference, stored, chain));
+    this.#resolvedValues.set(cacheKey, value);
     return value;
   }
 
-  #filtered(reference: Reference, value: Content, outer: Chain): Content {
+  #applyFilter(reference: Reference, value: Content, outer: Chain): Content {
     const { filter } = reference;
     if (filter === undefined) return value;
     const chain = [...outer, nameOf(reference)];
@@ -168,23 +243,31 @@ export class Evaluator {
     return filtered;
   }
 
-  *#resolve({ key, isRelative }: Reference, stored: Stored, chain: Chain): Steps<Content> {
-    const { name, value: whole = "" } = stored;
-    const text = key === undefined ? whole : this.#fieldOf(stored, key, chain);
-    if (typeof text !== "string") return text;
-    const isVariable = key === undefined && (isRelative ?? this.#naming !== "keys");
-    const own = ((isVariable ? wrappedValue(name, text) : undefined) ?? text).toWellFormed();
-    const value =
-      stored.isResolved !== true && mayRefer(own) ? yield* this.#expand(own, name, chain) : own;
+  /** Selects the part of a secret that the reference names, and resolves the references in it. */
+  *#resolve({ key, isRelative }: Reference, stored: StoredValue, chain: Chain): Steps<Content> {
+    const selected = key === undefined ? stored.value : this.#readField(stored, key, chain);
+    if (typeof selected !== "string") return selected;
+    const meansVariable = key === undefined && (isRelative ?? this.#naming !== "keys");
+    const unwrapped = meansVariable ? wrappedValue(stored.name, selected) : undefined;
+    const text = (unwrapped ?? selected).toWellFormed();
+    const needsExpansion = stored.isResolved !== true && mayRefer(text);
+    const value = needsExpansion ? yield* this.#expand(text, stored.name, chain) : text;
     this.#observer.onResolved?.(stored, key, value);
     return value;
   }
 
-  /** Inside a JSON object, substitutions are escaped and everything else stays as written. */
+  /**
+   * Replaces the references in `text`, which comes from the secret `from`.
+   *
+   * In a JSON object, each string is expanded separately and escaped again, so a password that
+   * contains a quote cannot corrupt the object. The rest of the object stays exactly as written.
+   */
   *#expand(text: string, from: string, chain: Chain): Steps<Content> {
-    const source = `the value of ${chain.at(-1) ?? ""}`;
-    const render = (part: string): Steps<Content> =>
-      this.#render(inFolder(parseTemplate(part, source), folderOf(from)), chain, from);
+    const location = `the value of ${lastReference(chain)}`;
+    const render = (part: string): Steps<Content> => {
+      const template = inFolder(parseTemplate(part, location), folderOf(from));
+      return this.#render(template, chain, from);
+    };
     if (jsonFields(text) === undefined) return yield* render(text);
     let result = "";
     let end = 0;
@@ -198,12 +281,12 @@ export class Evaluator {
     return result + text.slice(end);
   }
 
-  #fieldOf(stored: Stored, key: string, chain: Chain): Content {
-    if (!this.#fields.has(stored)) {
+  #readField(stored: Stored, key: string, chain: Chain): Content {
+    if (!this.#parsedFields.has(stored)) {
       const { value } = stored;
-      this.#fields.set(stored, typeof value === "string" ? jsonFields(value) : undefined);
+      this.#parsedFields.set(stored, typeof value === "string" ? jsonFields(value) : undefined);
     }
-    const fields = this.#fields.get(stored);
+    const fields = this.#parsedFields.get(stored);
     if (fields === undefined) throw missingError(chain, "the value is not a JSON object");
     const field = fields.get(key);
     if (field === undefined) throw missingError(chain, "the value has no such key");
@@ -212,14 +295,14 @@ export class Evaluator {
   }
 }
 
-/** Runs the steps with secrets that are at hand. */
+/** Runs an evaluation to its end, and calls `supply` for each secret that it needs. */
 export function evaluate<Result>(steps: Steps<Result>, supply: (need: Need) => Stored): Result {
   let next = steps.next();
   while (next.done !== true) next = steps.next(supply(next.value));
   return next.value;
 }
 
-/** Runs the steps with secrets for which it may have to wait. */
+/** Works like `evaluate`, but awaits each secret that `supply` returns. */
 export async function evaluateAsync<Result>(
   steps: Steps<Result>,
   supply: (need: Need) => Stored | Promise<Stored>,
@@ -231,7 +314,7 @@ export async function evaluateAsync<Result>(
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Text if it is UTF-8, and otherwise a copy of the bytes. */
+/** Decodes the bytes if they are valid UTF-8, and otherwise returns a copy of them. */
 export function contentOf(bytes: Uint8Array): Content {
   try {
     return decoder.decode(bytes);
@@ -244,7 +327,7 @@ function bytesOf(value: Content): Uint8Array {
   return typeof value === "string" ? new TextEncoder().encode(value) : value;
 }
 
-function joined(parts: readonly Content[]): Content {
+function concatenate(parts: readonly Content[]): Content {
   if (parts.every((part) => typeof part === "string")) return parts.join("");
   const chunks = parts.map(bytesOf);
   const whole = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0));
@@ -256,6 +339,7 @@ function joined(parts: readonly Content[]): Content {
   return contentOf(whole);
 }
 
+/** Returns the value if it is text, and throws `UnresolvedError` if it is binary. */
 export function textIn(value: Content, chain: Chain): string {
   if (typeof value === "string") return value;
   throw new UnresolvedError(chain, "a binary value is used as text; add the filter base64");

@@ -1,5 +1,11 @@
-// What a program would get from an environment of which only some values have been read.
+// Works out what a program would get from an environment of which the console has read only a part.
+//
+// A variable gets a resolved value only if no unread or hidden secret could change that value.
+// Suppose that `shop/prod/` includes `shared/`, and that `shop/prod/db` is unread. The value of
+// `shared/DB_HOST` is then not reported, because a key `host` in `shop/prod/db` would override it.
 import { nameOf, ResolveError, type Reference } from "../../../contract/references.ts";
+import { isPinned } from "./binding.ts";
+import type { Need } from "./evaluator.ts";
 import { forecastOf, rendererOf } from "./links.ts";
 import type { LoadedFolder } from "./load.ts";
 import {
@@ -11,63 +17,97 @@ import {
 } from "./variables.ts";
 
 export interface Result extends Variable {
-  /** Absent if it does not resolve, or if an unread or hidden secret could change it. */
+  /** This is undefined if the variable does not resolve, or if its value is not certain. */
   readonly resolved: Content | undefined;
-  /** Why it does not resolve. */
+  /** Says why the variable does not resolve. It is undefined unless the failure is certain. */
   readonly problem: string | undefined;
-  /** Its own secret, and those that its references lead to, as far as they are read. */
+  /**
+   * Lists the variable's own secret, and then each secret that its references are known to reach.
+   */
   readonly sources: readonly Reference[];
 }
 
-/** The folders whose variables an unread or hidden secret of a later folder may override. */
+/**
+ * Returns the folders whose variables may be overridden by an unread or hidden secret of a later
+ * folder.
+ */
 export function doubtfulFolders(folders: readonly LoadedFolder[]): readonly LoadedFolder[] {
-  const last = folders.findLastIndex(
+  const lastIncomplete = folders.findLastIndex(
     ({ prefix, secrets, isPartial }) => isPartial || secrets.some((each) => isClosed(prefix, each)),
   );
-  return folders.slice(0, Math.max(last, 0));
+  return folders.slice(0, Math.max(lastIncomplete, 0));
 }
 
-/** By variable. `used` has the secrets that the definitions use. */
+/**
+ * Returns the result for each variable, by name. `used` holds the secrets outside the folders that
+ * the definitions list under `uses`.
+ */
 export function resultsOf(
   folders: readonly LoadedFolder[],
   used: readonly FolderSecret[],
 ): ReadonlyMap<string, Result> {
-  const unknown = new Set<string>();
+  const unread = new Set<string>();
   const render = rendererOf(folders, (reference) => {
-    const { secretId: name, versionId = reference.versionStage } = reference;
-    const secret = used.find((each) => each.name === name && versionId === undefined);
-    if (secret?.value === undefined) unknown.add(nameOf(reference));
+    const name = reference.secretId;
+    const secret = isPinned(reference) ? undefined : used.find((each) => each.name === name);
+    if (secret?.value === undefined) unread.add(nameOf(reference));
     return secret ?? { name };
   });
-  const doubtful = new Set(
+  const possiblyOverridden = new Set(
     doubtfulFolders(folders).flatMap(({ secrets }) => secrets.map(({ name }) => name)),
   );
-  const isPartial = folders.some((folder) => folder.isPartial && folders.at(-1)?.definition);
-  // The evaluator follows the references in a value only once, so they are kept for all variables.
-  const inside = new Map<string | undefined, Map<string, Reference>>();
-  const resultOf = (variable: Variable): Result => {
-    const own: Reference = { secretId: variable.secret.name, key: variable.key };
-    const outcome = render(own, (_, { reference, chain }) => {
-      const known = inside.get(chain.at(-2)) ?? new Map<string, Reference>();
-      inside.set(chain.at(-2), known.set(nameOf(reference), reference));
+  const hasDefinition = folders.at(-1)?.definition !== undefined;
+  const hasHiddenSecrets = folders.some(({ isPartial }) => isPartial);
+  const graph = new ReferenceGraph();
+
+  const resolve = (variable: Variable): Result => {
+    const origin: Reference = { secretId: variable.secret.name, key: variable.key };
+    const rendered = render(origin, (_, need) => {
+      graph.add(need);
     });
-    const reached = new Map([[nameOf(own), own]]);
-    for (const name of reached.keys()) {
-      for (const entry of inside.get(name) ?? []) reached.set(...entry);
-    }
-    const sources = [...reached.values()];
+    const sources = graph.reachableFrom(origin);
+    // A hidden secret could be the real target of a relative reference. It could also win over a
+    // variable whose name is derived, as `DB_HOST` wins over `db#host`.
+    const mayDependOnHidden =
+      hasDefinition && hasHiddenSecrets && (sources.length > 1 || !variable.isOwn);
     const isDoubtful =
-      sources.some(({ secretId }) => doubtful.has(secretId)) ||
-      (isPartial && (sources.length > 1 || !variable.isOwn));
-    const isRead = !sources.some((each) => unknown.has(nameOf(each)));
-    const isBroken = outcome instanceof ResolveError;
-    return {
-      ...variable,
-      sources,
-      resolved:
-        isBroken || isDoubtful || !isRead || variable.rivals.length > 0 ? undefined : outcome,
-      problem: isBroken && !isDoubtful ? forecastOf(outcome) : undefined,
-    };
+      mayDependOnHidden || sources.some(({ secretId }) => possiblyOverridden.has(secretId));
+    if (rendered instanceof ResolveError) {
+      const problem = isDoubtful ? undefined : forecastOf(rendered);
+      return { ...variable, sources, resolved: undefined, problem };
+    }
+    const isFullyRead = !sources.some((each) => unread.has(nameOf(each)));
+    const isCertain = isFullyRead && !isDoubtful && variable.rivals.length === 0;
+    return { ...variable, sources, resolved: isCertain ? rendered : undefined, problem: undefined };
   };
-  return new Map(Array.from(variablesOf(folders), ([name, each]) => [name, resultOf(each)]));
+  return new Map(Array.from(variablesOf(folders), ([name, each]) => [name, resolve(each)]));
+}
+
+/**
+ * Records which references each value contains. All variables use one graph, because the evaluator
+ * does not report the references inside a cached value again when a second variable needs it.
+ */
+class ReferenceGraph {
+  /** Maps the name of a value to the references in it. Both maps use `nameOf` for their keys. */
+  readonly #references = new Map<string, Map<string, Reference>>();
+
+  add({ reference, chain }: Need): void {
+    const referrer = chain.at(-2);
+    if (referrer === undefined) return;
+    const references = this.#references.get(referrer) ?? new Map<string, Reference>();
+    references.set(nameOf(reference), reference);
+    this.#references.set(referrer, references);
+  }
+
+  /** Returns `start`, followed by every reference that it reaches directly or indirectly. */
+  reachableFrom(start: Reference): Reference[] {
+    const reached = new Map([[nameOf(start), start]]);
+    // The loop also visits the entries that it adds to the map.
+    for (const referrer of reached.keys()) {
+      for (const [name, reference] of this.#references.get(referrer) ?? []) {
+        reached.set(name, reference);
+      }
+    }
+    return [...reached.values()];
+  }
 }

@@ -1,4 +1,16 @@
-// The variables that the secrets of a folder stand for. docs/reference/formats.md has the rule.
+// Works out which variables the secrets of an environment set. The server, the command line and the
+// console all use this file, so they agree on the names. docs/reference/formats.md has the rule.
+//
+//   secret in shop/dev/   value                            variables
+//   PORT                  3000                             PORT
+//   http_proxy            {"http_proxy": "localhost"}      http_proxy
+//   api-key               k3y                              API_KEY
+//   db                    {"host": "h", "password": "p"}   DB_HOST, DB_PASSWORD
+//
+// The secret or JSON key that sets a variable is called its origin. If a variable has several
+// origins, a later folder wins over an earlier one. Within a folder, the secret that has the
+// variable's exact name wins: `DB_HOST` wins over `db#host`. If neither rule decides, as between
+// `db-host` and `db#host`, the origins are rivals and the variable does not resolve.
 import { jsonFields, plainValue } from "../../../base/json-object.ts";
 import type {
   EnvironmentSecretDetails,
@@ -11,19 +23,19 @@ import { labelsOf } from "../../../contract/version-labels.ts";
 import type { Definition } from "../../../contract/environment-definition.ts";
 import { markFor, wrappedValue } from "../../../contract/value-marks.ts";
 
-/** Text, unless it is not UTF-8. */
+/** A value is a string if it is valid UTF-8, and bytes otherwise. */
 export type Content = string | Uint8Array;
 
 export interface FolderSecret {
   readonly name: string;
-  /** Its current version. Absent if it has no value. */
+  /** This is the ID of the current version. It is absent if the secret has no value. */
   readonly versionId?: string | undefined;
-  /** Absent until it has been read. */
+  /** The value is absent until the caller has read the secret. */
   readonly value?: Content | undefined;
-  /** The value of its tag `holdfast:plain`. */
+  /** The mark is the value of the tag `holdfast:plain`, which declares settings. */
   readonly mark?: string | undefined;
   readonly kmsKeyId?: string | undefined;
-  /** Absent unless it is replicated. */
+  /** Only a replicated secret has a primary region. */
   readonly primaryRegion?: string | undefined;
   readonly isDeleted?: boolean;
   readonly isRotated?: boolean;
@@ -31,54 +43,73 @@ export interface FolderSecret {
   readonly details?: EnvironmentSecretDetails;
 }
 
+/** An environment is a list of folders: first the included folders, and last its own. */
 export interface Folder {
-  /** With its final slash. */
+  /** The prefix ends with a slash, as in `shop/dev/`. */
   readonly prefix: string;
   readonly secrets: readonly FolderSecret[];
-  /** A list of folders is an environment with a definition if its last folder has one. */
+  /** An environment counts as having a definition only if its last folder has one. */
   readonly definition?: Definition | undefined;
 }
 
-/** Where a variable comes from. */
+/**
+ * Describes one origin of the variable `name`: a secret in the folder `prefix`, or one of its keys.
+ */
 export interface Source {
   readonly name: string;
   readonly prefix: string;
   readonly secret: FolderSecret;
-  /** The key of a JSON object that holds it. Absent if the secret holds only this variable. */
+  /** This JSON key holds the variable. It is absent if the whole secret is the variable. */
   readonly key?: string;
-  /** The secret is named after the variable. Otherwise the variable's name is derived. */
+  /**
+   * This is true if the secret has exactly the variable's name, as `shop/dev/PORT` has for PORT.
+   */
   readonly isOwn: boolean;
-  /** With its references unresolved. Absent if the secret has not been read. */
+  /** References in this value are not resolved. The value is undefined if the secret is unread. */
   readonly value: Content | undefined;
 }
 
+/** Describes a variable by the origin that wins, and lists the origins that lose. */
 export interface Variable extends Source {
-  /** Its other sources, which this one wins over. */
+  /** These are the variable's other origins, from the highest precedence to the lowest. */
   readonly covered: readonly Source[];
-  /** Those of them with an equal claim. While there is one, the variable has no value. */
+  /** These covered origins tie with this one. A variable that has a rival does not resolve. */
   readonly rivals: readonly Source[];
 }
 
-/** `keys` is the rule of `--from`, `--from-prefix` and project files of version 1. */
+/**
+ * Selects how variables are named. With `environment`, the key `host` of the secret `db` sets
+ * DB_HOST. With `keys`, it sets `host`. The flags `--from` and `--from-prefix` use `keys`, and so
+ * do project files of version 1.
+ */
 export type Naming = "environment" | "keys";
 
 export const maxSecretsInFolder = 1_000;
-/** Linux's limit for one variable, and half of its usual limit for all. */
+/**
+ * `variable` is Linux's limit for one variable. `all` is half of its usual limit for their total.
+ */
 export const maxEnvironmentBytes = { variable: 128 * 1024 - 1, all: 1024 * 1024 };
 
-/** A later folder wins, and within a folder the secret that is named after the variable. */
+/** Returns the folder to which an environment's writes go. An empty list gives an empty folder. */
+export function lastFolder(folders: readonly Folder[]): Folder {
+  return folders.at(-1) ?? { prefix: "", secrets: [] };
+}
+
+/** Returns the variables of an environment, sorted by name. */
 export function variablesOf(folders: readonly Folder[]): ReadonlyMap<string, Variable> {
   const variables = new Map<string, Variable>();
-  const home = folders.at(-1);
+  const home = lastFolder(folders);
   for (const { prefix, secrets } of folders) {
-    const sources = secrets.filter(hasVariables).flatMap((secret) => sourcesIn(prefix, secret));
-    for (const source of sources.sort((one, other) => Number(one.isOwn) - Number(other.isOwn))) {
-      const before = variables.get(source.name);
-      const covered = before === undefined ? [] : [before, ...before.covered];
-      const rivals = source.isOwn ? [] : covered.filter((each) => each.prefix === prefix);
-      const value = home?.definition ? source.value : relativeTo(home?.prefix, source);
-      // On Node.js 20, adding properties to a spread costs several microseconds.
-      const { name, secret, isOwn, key } = source;
+    const origins = secrets.filter(hasVariables).flatMap((secret) => sourcesIn(prefix, secret));
+    // The last origin wins, so a secret that has its variable's exact name must come last.
+    origins.sort((one, other) => Number(one.isOwn) - Number(other.isOwn));
+    for (const origin of origins) {
+      const { name, secret, isOwn, key } = origin;
+      const previous = variables.get(name);
+      const covered = previous === undefined ? [] : [previous, ...previous.covered];
+      const rivals = isOwn ? [] : covered.filter((each) => each.prefix === prefix);
+      const value = home.definition ? origin.value : valueSeenFrom(home.prefix, origin);
+      // This code avoids `{ ...origin, value }`, which costs several microseconds on Node.js 20.
       const variable = { name, prefix, secret, isOwn, value, covered, rivals };
       variables.set(name, key === undefined ? variable : Object.assign(variable, { key }));
     }
@@ -86,42 +117,56 @@ export function variablesOf(folders: readonly Folder[]): ReadonlyMap<string, Var
   return new Map([...variables].sort(([one], [other]) => (one < other ? -1 : 1)));
 }
 
-/** Without a definition, `./` in the value of a variable means the last folder. */
-function relativeTo(home: string | undefined, { secret, value }: Source): Content | undefined {
+/**
+ * Rewrites a value so that its references mean the same in the folder `home`. Without a definition,
+ * `./HOST` in `shared/URL` means `shared/HOST`, so it is replaced with that full name.
+ */
+function valueSeenFrom(home: string, { secret, value }: Source): Content | undefined {
   const folder = folderOf(secret.name);
-  return typeof value !== "string" || folder === home
-    ? value
-    : withAbsoluteReferences(value, folder);
+  if (typeof value !== "string" || folder === home) return value;
+  return withAbsoluteReferences(value, folder);
 }
 
-/** A leased secret has none, because reading it would create a database user. */
+/**
+ * Returns whether a secret sets any variables. A leased secret sets none, because reading it would
+ * create a database user.
+ */
 export function hasVariables({ versionId, isDeleted, isLeased }: FolderSecret): boolean {
   return versionId !== undefined && isDeleted !== true && isLeased !== true;
 }
 
-/** Whether a reference to it can be resolved. */
+/**
+ * Returns whether a reference can lead to the secret. Unlike `hasVariables`, this includes a leased
+ * secret.
+ */
 export function isLive(secret: FolderSecret): boolean {
   return hasVariables(secret) || (secret.isLeased === true && secret.isDeleted !== true);
 }
 
-/** Whether only its value can say which variables the secret stands for. */
+/**
+ * Returns whether a caller must read the secret to learn the names of its variables. `DB_HOST`
+ * always sets DB_HOST, whereas the variables of `db` depend on the keys in its value.
+ */
 export function isNamedByValue(prefix: string, { name }: Pick<FolderSecret, "name">): boolean {
   return !hasCapital(name.slice(prefix.length));
 }
 
-/** It may hold variables that are not known yet. */
+/** Returns whether the names of the secret's variables are unknown because it has not been read. */
 export function isClosed(prefix: string, secret: FolderSecret): boolean {
   return hasVariables(secret) && secret.value === undefined && isNamedByValue(prefix, secret);
 }
 
-/** None if `isNamedByValue` holds and the secret has not been read. */
+/**
+ * Returns an origin for each variable that a secret of the folder `prefix` sets. The list is empty
+ * if the names depend on a value that has not been read.
+ */
 export function sourcesIn(
   prefix: string,
   secret: FolderSecret,
   naming: Naming = "environment",
 ): Source[] {
   const { name: secretName, value } = secret;
-  const word = wordFor(secretName, prefix, naming);
+  const word = nameWithin(secretName, prefix, naming);
   if (naming === "environment") {
     const wrapped = typeof value === "string" ? wrappedValue(secretName, value) : undefined;
     if (wrapped !== undefined || hasCapital(word)) {
@@ -132,15 +177,8 @@ export function sourcesIn(
   if (value === undefined || word === "") return [];
   const fields = typeof value === "string" ? jsonFields(value) : undefined;
   if (fields === undefined) {
-    return [
-      {
-        prefix,
-        secret,
-        isOwn: false,
-        name: identifier(hasCapital(word) ? word : word.toUpperCase()),
-        value,
-      },
-    ];
+    const name = identifier(hasCapital(word) ? word : word.toUpperCase());
+    return [{ prefix, secret, isOwn: false, name, value }];
   }
   return Array.from(fields, ([key, json]) => {
     const name = naming === "keys" ? identifier(key) : nameOfKey(word, key);
@@ -148,9 +186,12 @@ export function sourcesIn(
   });
 }
 
-function wordFor(name: string, prefix: string, naming: Naming): string {
+/** Returns the part of a secret's name from which the names of its variables are made. */
+function nameWithin(name: string, prefix: string, naming: Naming): string {
   const rest = name.slice(prefix.length);
   if (naming === "environment") return rest;
+  // With the naming `keys`, a prefix can end anywhere, so drop a separator that follows it. If the
+  // prefix is empty or leaves nothing, use the last part of the name.
   const word = prefix === "" ? "" : rest.replace(/^[/._-]/, "");
   return word || name.slice(folderOf(name).length) || "_";
 }
@@ -161,6 +202,7 @@ function nameOfKey(word: string, key: string): string {
     : identifier(`${word}_${key}`.toUpperCase());
 }
 
+/** Turns a word into a name that a shell accepts: `2fa-key` becomes `_2fa_key`. */
 export function identifier(word: string): string {
   return word.replace(/\W/gu, "_").replace(/^(?=\d|$)/, "_");
 }
@@ -169,24 +211,32 @@ function hasCapital(word: string): boolean {
   return /[A-Z]/.test(word);
 }
 
-/** As `shop/dev/db#password`. */
+/** Formats an origin as a reference, such as `shop/dev/PORT` or `shop/dev/db#password`. */
 export function originOf({ secret, key }: Source): string {
   return key === undefined ? secret.name : `${secret.name}#${key}`;
 }
 
-/** Until it is read, a value with the automatic mark is taken for one. */
+/**
+ * Returns whether a variable is a setting, and so not sensitive. The mark `auto` can only be
+ * checked against a value, so an unread secret with that mark is assumed to be a setting.
+ */
 export function isSetting({ secret, key, value }: Source): boolean {
   if (secret.value === undefined && secret.mark === autoMark) return true;
   const text = typeof value === "string" ? value : undefined;
-  return sensitivityOf(markFor(secret))(key, text) !== "sensitive";
+  const classify = sensitivityOf(markFor(secret));
+  return classify(key, text) !== "sensitive";
 }
 
-/** `shop/dev`, `shop/dev/` and `shop/dev/*` are one folder. Undefined if the text names none. */
+/**
+ * Parses a folder's name as a person types it. `shop/dev`, `shop/dev/` and `shop/dev/*` all give
+ * `shop/dev/`. Returns undefined if the name is not valid.
+ */
 export function folderNamed(text: string): string | undefined {
   const [, name] = /^(\/?[\w+=.@-][\w/+=.@!-]{0,500}?)(?:\/\*?)?$/.exec(text) ?? [];
   return name === undefined ? undefined : `${name}/`;
 }
 
+/** Converts an entry of a ListSecrets response. The server names every entry. */
 export function folderSecret(entry: SecretListEntry): FolderSecret {
   return {
     name: entry.name ?? "",
