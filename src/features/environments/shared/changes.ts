@@ -1,20 +1,32 @@
-// Turns changed variables into one batch of changes to secrets: the inverse of variables.ts.
-import { limitProblem } from "../../../base/import-plan.ts";
-import { isJson, jsonFields, withField } from "../../../base/json-object.ts";
+// Plans the changes of secrets that give an environment the variables that a user wants. This is
+// the inverse of variables.ts, which derives the variables from the secrets.
+//
+// Suppose that `shop/dev/db` holds `{"host": "h", "password": "p"}`, and a user sets DB_HOST,
+// DB_PASSWORD and a new PORT. The plan has three steps to show to the user, one for each variable.
+// It has two changes to send to the server: one updates `shop/dev/db`, and one creates
+// `shop/dev/PORT`.
+//
+// The planner calls no server, and guarantees the following:
+// - It changes only the environment's own folder, and never an included one.
+// - It never replaces the value of a rotated or leased secret.
+// - Each change of an existing secret expects the listed version, so no concurrent write is lost.
+// - Unless forced, it rejects a plan that breaks a reference between the values that were read.
+//
+// variable-writes.ts chooses the secret for each value, setting-marks.ts decides which values are
+// marked as settings, and planned-folder.ts collects the changes.
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import type { Definition } from "../../../contract/environment-definition.ts";
 import type { SecretChange } from "../../../generated/public-contract.ts";
-import { folderOf, withAbsoluteReferences } from "../../../contract/references.ts";
-import { autoMark, plainTag } from "../../../contract/sensitive.ts";
-import { isSameValue, type Value } from "../../undo/shared/values.ts";
-import { definedFolder, type Definition } from "../../../contract/environment-definition.ts";
+import { isSameValue } from "../../undo/shared/values.ts";
 import { isGuardedInEnvironment, powerOf } from "./guarded-names.ts";
-import { brokenReferences, referencesIn, withVariablesLocated } from "./links.ts";
-import { looksLikeSetting, suggestsCredential } from "../../../contract/obvious-settings.ts";
-import { surprisesIn } from "./surprises.ts";
+import { brokenReferences, createVariableLocator, referencesIn } from "./links.ts";
+import { PlannedFolder, storedValue } from "./planned-folder.ts";
+import { chooseMark, markAfterWrite } from "./setting-marks.ts";
+import { findLikelyMistakes } from "./surprises.ts";
+import { checkWrite, planNamedWrite, planWriteLike, type Write } from "./variable-writes.ts";
 import {
-  hasVariables,
-  isNamedByValue,
   isSetting,
-  maxSecretsInFolder,
+  lastFolder,
   originOf,
   sourcesIn,
   variablesOf,
@@ -24,103 +36,142 @@ import {
   type Source,
   type Variable,
 } from "./variables.ts";
-import { wrappedValue } from "../../../contract/value-marks.ts";
-import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
+/** Holds the metadata that a value takes along when it moves to another secret. */
 export type Protection = Pick<SecretChange, "kmsKeyId" | "tags" | "description">;
 
+/** Describes what the user wants one variable to become. */
 export interface Wanted {
-  /** Its references are live, and `./` is the last folder. Undefined removes the variable. */
+  /**
+   * Undefined removes the variable. The value may contain references, in which `./` means the
+   * environment's own folder.
+   */
   readonly value: Content | undefined;
-  /** Marks it as a setting, whatever it looks like. */
+  /** If this is true, the value is marked as a setting even if it does not look like one. */
   readonly isSetting?: boolean;
-  /** A renamed setting stays one, unless its new name suggests a credential. */
+  /**
+   * This is true for a renamed setting, which stays a setting unless its new name suggests a
+   * credential.
+   */
   readonly wasSetting?: boolean;
-  /** The variable that it copies. A new one is stored in the same way, so references still fit. */
+  /**
+   * Names the variable from which the value is promoted. A new variable is stored in the same way:
+   * `dev/db#host` is promoted to `prod/db#host`, so references to `./db#host` still resolve.
+   */
   readonly like?: Source;
-  /** An inherited variable that already has the value gets no override. */
+  /** If this is true and the environment already inherits the same value, no override is stored. */
   readonly mayInherit?: boolean;
-  /** That of the secret from which the value moves. */
+  /** The variable's secret gets this metadata from the secret that held the value before. */
   readonly protection?: Protection;
   /** The variable's secret gets this description and these tags, even if its value stays. */
   readonly details?: Omit<Protection, "kmsKeyId"> | undefined;
-  /** For the plan. */
+  /** The plan shows these notes if the variable changes. */
   readonly notes?: readonly string[];
 }
 
-/** A line of the plan. It never holds a value. */
+/**
+ * Describes what happens to one variable. A client prints each step as one line of the plan, so the
+ * notes must not reveal a sensitive value.
+ */
 export interface Step {
   readonly name: string;
   readonly action: "create" | "update" | "restore" | "delete" | "unchanged" | "cannot";
   readonly isSetting?: boolean;
-  /** For `cannot`, the reason. */
+  /** If the action is `cannot`, the only note gives the reason. */
   readonly notes: readonly string[];
-  /** For `cannot`, what a caller may have a remedy for. */
+  /** Classifies the reason for `cannot`, so that a client can suggest a remedy. */
   readonly obstacle?: "rotated" | "shared" | "missing" | "reference" | undefined;
+  /**
+   * Says where the variable will be stored or, for `delete` and `cannot`, where it is stored now.
+   */
   readonly source?: Source | undefined;
 }
 
 export interface Plan {
   readonly steps: readonly Step[];
-  /** Each expects the version that was listed. Apply them only if no step is `cannot`. */
+  /** The caller must not apply these changes if any step has the action `cannot`. */
   readonly changes: readonly SecretChange[];
-  /** Present if one of the changes replaces the definition. */
+  /** This is the new definition, if one of the changes replaces the environment's definition. */
   readonly definition?: Definition | undefined;
 }
 
 export interface PlanChoices {
-  /** False for a caller who may not tag secrets. */
+  /**
+   * Pass false if the caller may not tag secrets. The planner then does not mark new settings
+   * automatically.
+   */
   readonly marksSettings: boolean;
-  /** The key of new secrets. By default, that of most of the folder's secrets. */
+  /** New secrets get this encryption key. The default is the most common key in the folder. */
   readonly kmsKeyId?: string | undefined;
-  /** Plans a change even if a reference would no longer resolve. */
+  /** If this is true, the planner accepts changes after which a reference would not resolve. */
   readonly force?: boolean | undefined;
 }
 
 /**
- * Writes go to the last folder. The secrets for which `isNamedByValue` holds should have been read.
- * Any other that has not is replaced without a comparison.
+ * Plans the changes to the last of `folders` that give each variable its wanted value.
+ *
+ * The caller should first read every secret for which `isNamedByValue` is true, or the planner does
+ * not know the variables in it. Other secrets may be unread, but the planner then writes them even
+ * if the value is the same.
  */
 export function changesFor(
   folders: readonly Folder[],
   wanted: ReadonlyMap<string, Wanted>,
   choices: PlanChoices,
 ): Plan {
-  // Where a variable is stored, and so how to refer to it, is known only after a first pass.
-  const first = new Planner(folders, choices);
-  for (const [name, each] of wanted) first.apply(name, each);
-  const locate = withVariablesLocated(first.result);
+  // A wanted value may refer to a variable that this same plan creates. A trial run finds out which
+  // secret will hold each variable, so that such a reference can name that secret.
+  const trial = new Planner(folders, choices);
+  for (const [name, each] of wanted) trial.apply(name, each);
+  const locateVariables = createVariableLocator(trial.foldersAfter);
+
   const planner = new Planner(folders, choices);
   const steps = new Map<string, Step>();
   for (const [name, each] of wanted) {
-    const value = typeof each.value === "string" ? locate(each.value) : each.value;
+    const value = typeof each.value === "string" ? locateVariables(each.value) : each.value;
     const step = planner.apply(name, { ...each, value });
-    const isMade = step.action !== "cannot" && step.action !== "unchanged";
-    steps.set(name, isMade ? { ...step, notes: [...(each.notes ?? []), ...step.notes] } : step);
+    const isChanged = step.action !== "cannot" && step.action !== "unchanged";
+    const { notes = [] } = each;
+    steps.set(name, isChanged ? { ...step, notes: [...notes, ...step.notes] } : step);
   }
-  if (choices.force === true) return { steps: [...steps.values()], changes: planner.changes };
-  const brokenBefore = brokenReferences(folders);
-  for (const [name, reason] of brokenReferences(planner.result)) {
-    const { action = "unchanged" } = steps.get(name) ?? {};
-    if (action === "cannot" || (action === "unchanged" && brokenBefore.has(name))) continue;
-    steps.set(name, cannot(name, reason, "reference"));
-  }
+  if (choices.force !== true) rejectBrokenVariables(steps, folders, planner.foldersAfter);
   return { steps: [...steps.values()], changes: planner.changes };
 }
 
-/** The changes that must break nothing. A guarded variable needs only the plan's confirmation. */
+/**
+ * Sets a `cannot` step for each variable that would not resolve after the plan. A variable that is
+ * broken already does not block the plan, unless the plan changes that variable.
+ */
+function rejectBrokenVariables(
+  steps: Map<string, Step>,
+  before: readonly Folder[],
+  after: readonly Folder[],
+): void {
+  const brokenBefore = brokenReferences(before);
+  for (const [name, reason] of brokenReferences(after)) {
+    const action = steps.get(name)?.action ?? "unchanged";
+    if (action === "cannot") continue;
+    if (action === "unchanged" && brokenBefore.has(name)) continue;
+    steps.set(name, cannot(name, reason, "reference"));
+  }
+}
+
+/**
+ * Returns the changes that a client must check for breaks.
+ *
+ * The result omits each write of a guarded variable, such as NODE_OPTIONS, that the definition does
+ * not allow. The server reports such a write as a break. The plan already warns of it, however, so
+ * the user only has to confirm the plan and does not need `--force`.
+ */
 export function withoutGuarded({
   changes,
   prefix,
   definition,
 }: Pick<Plan & Folder, "changes" | "prefix" | "definition">): Plan["changes"] {
   return changes.filter(({ name, action }) => {
+    if (action === "delete" || definition === undefined) return true;
     const variable = name.slice(prefix.length);
-    return (
-      action === "delete" ||
-      !isGuardedInEnvironment(variable) ||
-      definition?.allow.includes(variable) !== false
-    );
+    return !isGuardedInEnvironment(variable) || definition.allow.includes(variable);
   });
 }
 
@@ -132,318 +183,198 @@ export function isVariableName(name: string): boolean {
   return /^[\w.-]{1,256}$/.test(name);
 }
 
-interface Write {
-  readonly secret: FolderSecret;
-  readonly key?: string | undefined;
-  /** The secret's whole new value. */
-  readonly content: Content;
-}
-
+/** Applies wanted variables, one at a time, to an in-memory copy of the environment's folder. */
 class Planner {
-  readonly #earlier: readonly Folder[];
-  readonly #prefix: string;
-  readonly #definition: Folder["definition"];
+  readonly #included: readonly Folder[];
+  readonly #folder: PlannedFolder;
   readonly #choices: PlanChoices;
+  /** These are the variables before the plan. Applying a step does not update them. */
   readonly #variables: ReadonlyMap<string, Variable>;
-  readonly #before: ReadonlyMap<string, FolderSecret>;
-  readonly #after: Map<string, FolderSecret>;
-  readonly #protections = new Map<string, Protection>();
-  /** How many secrets of `#after` count against the folder's limit. */
-  #count: number;
 
   constructor(folders: readonly Folder[], choices: PlanChoices) {
-    const { prefix = "", secrets = [], definition } = folders.at(-1) ?? {};
-    this.#definition = definition;
-    this.#earlier = folders.slice(0, -1);
-    this.#prefix = prefix;
+    this.#included = folders.slice(0, -1);
+    this.#folder = new PlannedFolder(lastFolder(folders));
     this.#choices = choices;
     this.#variables = variablesOf(folders);
-    this.#before = new Map(secrets.map((secret) => [secret.name, secret]));
-    this.#after = new Map(this.#before);
-    this.#count = secrets.filter(hasVariables).length;
   }
 
-  get result(): readonly Folder[] {
-    return [
-      ...this.#earlier,
-      { prefix: this.#prefix, definition: this.#definition, secrets: [...this.#after.values()] },
-    ];
+  get foldersAfter(): readonly Folder[] {
+    return [...this.#included, this.#folder.toFolder()];
   }
 
   get changes(): readonly SecretChange[] {
-    return [...this.#after.values()].flatMap((after) => {
-      const before = this.#before.get(after.name);
-      if (before === after) return [];
-      const [change, protection] = [
-        changeBetween(before, after),
-        this.#protections.get(after.name),
-      ];
-      if (protection === undefined) return change;
-      return {
-        ...change,
-        ...protection,
-        tags: [...(protection.tags ?? []), ...(change.tags ?? [])],
-      };
-    });
+    return this.#folder.toChanges();
   }
 
   apply(name: string, wanted: Wanted): Step {
-    const current = this.#variables.get(name);
-    const { value } = wanted;
-    if (value === undefined) return this.#remove(name, current);
+    return wanted.value === undefined ? this.#remove(name) : this.#set(name, wanted.value, wanted);
+  }
+
+  #set(name: string, value: Content, wanted: Wanted): Step {
     if (!isVariableName(name)) {
       return cannot(name, "a name has up to 256 letters, digits and characters of _.-");
     }
-    const isSettled = current?.rivals.length === 0;
-    const isHere = isSettled && current.prefix === this.#prefix;
-    if (isHere && wanted.details && sourcesIn(this.#prefix, current.secret).length > 1) {
+    const current = this.#variables.get(name);
+    if (current === undefined) return this.#write(name, value, wanted, wanted.like);
+    // If two secrets both set the variable, only a secret with its exact name wins over them.
+    if (current.rivals.length > 0) return this.#write(name, value, wanted);
+
+    const isInOwnFolder = current.prefix === this.#folder.prefix;
+    if (isInOwnFolder && wanted.details && sourcesIn(current.prefix, current.secret).length > 1) {
       const remedy = quotedCommand("secret update", current.secret.name);
       const reason = `it is one key of ${current.secret.name}, whose keys share a note and an expiry`;
       return cannot(name, `${reason}. Change those with ${remedy}`);
     }
-    const mayStay = isSettled && (wanted.mayInherit === true || !this.#isInherited(current));
-    if (mayStay && isSameContent(current.value, value)) return this.#keep(current, wanted);
-    if (isHere && current.secret.isRotated === true) return rotated(current);
-    const write =
-      this.#inPlace(name, value, isHere ? current : wanted.like) ?? this.#named(name, value);
-    if (typeof write === "string") return cannot(name, write);
-    const problem = this.#problemWith(write, value);
-    if (problem !== undefined) return cannot(name, problem);
-    return this.#store(name, write, wanted);
-  }
-
-  #put(secret: FolderSecret): void {
-    const before = this.#after.get(secret.name) ?? { name: secret.name };
-    this.#count += Number(hasVariables(secret)) - Number(hasVariables(before));
-    this.#after.set(secret.name, secret);
+    const needsOverride = this.#isInherited(current) && wanted.mayInherit !== true;
+    if (!needsOverride && isSameContent(current.value, value)) {
+      return this.#keepValue(current, wanted);
+    }
+    if (!isInOwnFolder) return this.#write(name, value, wanted, wanted.like);
+    if (current.secret.isRotated === true) return rejectRotated(current);
+    return this.#write(name, value, wanted, current);
   }
 
   #isInherited({ prefix }: Variable): boolean {
-    return this.#definition !== undefined && prefix !== this.#prefix;
+    return this.#folder.definition !== undefined && prefix !== this.#folder.prefix;
   }
 
-  #keep(current: Variable, wanted: Wanted): Step {
+  /**
+   * Plans a variable that already has the wanted value. Its tags and description may still change.
+   */
+  #keepValue(current: Variable, wanted: Wanted): Step {
     const { name, secret, key, prefix } = current;
-    const step = { name, isSetting: isSetting(current), notes: [] };
-    const mark = this.#markOf(name, wanted, secret);
-    const marks = !step.isSetting && key === undefined && mark !== undefined;
-    if (prefix !== this.#prefix && wanted.details) {
+    const wasSetting = isSetting(current);
+    const unchanged: Step = { name, isSetting: wasSetting, notes: [], action: "unchanged" };
+    if (prefix !== this.#folder.prefix) {
+      if (!wanted.details) return unchanged;
       return cannot(name, `set its note or expiry in the shared folder ${prefix}`);
     }
-    if (prefix !== this.#prefix || !(marks || wanted.details)) {
-      return { ...step, action: "unchanged" };
-    }
-    this.#put({ ...secret, ...this.#after.get(secret.name), ...(marks && { mark }) });
-    if (wanted.details) this.#protections.set(secret.name, wanted.details);
+    const mark = chooseMark(name, wanted, secret.mark, this.#choices);
+    const becomesSetting = !wasSetting && key === undefined && mark !== undefined;
+    if (!becomesSetting && !wanted.details) return unchanged;
+    this.#folder.put({ ...this.#folder.get(secret.name), ...(becomesSetting && { mark }) });
+    if (wanted.details) this.#folder.setMetadata(secret.name, wanted.details);
     return {
       name,
       action: "update",
-      isSetting: step.isSetting || marks,
+      isSetting: wasSetting || becomesSetting,
       notes: ["its value stays"],
     };
   }
 
-  /** In the secret that `model` is derived from, or in its namesake in this folder. */
-  #inPlace(name: string, value: Content, model: Source | undefined): Write | undefined {
-    if (model === undefined || model.isOwn) return undefined;
-    const secretName = this.#prefix + model.secret.name.slice(model.prefix.length);
-    const secret = this.#after.get(secretName) ?? { name: secretName };
-    const stored = hasVariables(secret) ? secret.value : "{}";
-    if (stored === undefined || secret.isRotated === true || secret.isLeased === true) {
-      return undefined;
-    }
-    const { key } = model;
-    const folder = folderOf(secretName);
-    const text =
-      typeof value === "string" && folder !== this.#prefix && this.#definition === undefined
-        ? withAbsoluteReferences(value, this.#prefix)
-        : value;
-    const content = key === undefined ? text : withKey(stored, model, text);
-    if (content === undefined || content.length === 0) return undefined;
-    // The secret must stand for this variable, and go on standing for its others.
-    const namesIn = (held: Content | undefined): string[] =>
-      sourcesIn(this.#prefix, { name: secretName, value: held }).map((each) => each.name);
-    const [was, now] = [hasVariables(secret) ? namesIn(stored) : [], namesIn(content)];
-    const fits = [name, ...was].every((each) => now.includes(each));
-    const hasRivals = this.#variables.get(name)?.rivals.length !== 0 && this.#variables.has(name);
-    return fits && !hasRivals ? { secret, key, content } : undefined;
+  /**
+   * Plans a new value. The planner stores it in the same way as the variable `model` if that is
+   * possible, and otherwise in a secret that has the variable's name.
+   */
+  #write(name: string, value: Content, wanted: Wanted, model?: Source): Step {
+    const likeModel = model && planWriteLike(this.#folder, name, value, model);
+    const write = likeModel ?? planNamedWrite(this.#folder, name, value);
+    if (typeof write === "string") return cannot(name, write);
+    const problem = checkWrite(this.#folder, write, value);
+    if (problem !== undefined) return cannot(name, problem);
+    const after = this.#store(name, write, wanted);
+    return this.#describeWrite(name, value, write.secret, after);
   }
 
-  /** In the secret that is named after the variable. Otherwise, why that is impossible. */
-  #named(name: string, value: Content): Write | string {
-    const secret = this.#after.get(this.#prefix + name) ?? { name: this.#prefix + name };
-    const isOwn = sourcesIn(this.#prefix, secret).some((source) => source.isOwn);
-    if (secret.isLeased === true || secret.isRotated === true || (hasVariables(secret) && !isOwn)) {
-      return `the secret ${secret.name} holds something else`;
-    }
-    const isBare = !isNamedByValue(this.#prefix, secret) && value.length > 0;
-    if (typeof value !== "string") {
-      return isBare ? { secret, content: value } : "a binary value needs a name with a capital";
-    }
-    const isExact = isBare && wrappedValue(secret.name, value) === undefined;
-    return { secret, content: isExact ? value : JSON.stringify({ [name]: value }) };
-  }
-
-  #problemWith({ secret, content }: Write, value: Content): string | undefined {
-    if (typeof value === "string" && value.includes("\0")) return "its value has a NUL character";
-    if (definedFolder(secret.name) !== undefined) {
-      return `the name ${secret.name} is reserved for the environment's definition`;
-    }
-    if (!hasVariables(secret) && this.#count >= maxSecretsInFolder) {
-      return `an environment's folder holds at most ${maxSecretsInFolder} secrets`;
-    }
-    const versions = [{ value: content, labels: ["AWSCURRENT"] }];
-    return limitProblem({ name: secret.name, versions });
-  }
-
-  #store(name: string, { secret, key, content }: Write, wanted: Wanted): Step {
-    const current = this.#variables.get(name);
-    const mark = markAfter(secret.mark, key, this.#markOf(name, wanted, secret));
-    const kmsKeyId = this.#before.has(secret.name) ? secret.kmsKeyId : this.#keyFor(wanted);
+  /** Records a write in the planned folder, and returns the secret as it will be. */
+  #store(name: string, { secret, key, content }: Write, wanted: Wanted): FolderSecret {
+    const folder = this.#folder;
+    const chosenMark = chooseMark(name, wanted, secret.mark, this.#choices);
+    const mark = markAfterWrite(secret.mark, key, chosenMark);
+    const kmsKeyId = folder.wasListed(secret.name) ? secret.kmsKeyId : this.#chooseKey(wanted);
+    // A secret sets variables only if it has a version ID, so a first version gets a placeholder.
     const versionId = secret.versionId ?? "";
     const after = { ...secret, versionId, value: content, mark, kmsKeyId, isDeleted: false };
-    this.#put(after);
-    this.#protect(secret.name, wanted);
-    const source = sourcesIn(this.#prefix, after).find((each) => each.name === name);
-    const isNowSetting = source !== undefined && isSetting(source);
-    const notes = [
-      source?.isOwn === false && `in ${originOf(source)}`,
-      current !== undefined &&
-        current.secret.name !== secret.name &&
-        `${this.#isInherited(current) ? "now overrides" : "in place of"} ${[current, ...current.rivals].map(originOf).join(" and ")}`,
-      secret.mark !== undefined && mark !== secret.mark && !isNowSetting && "no longer a setting",
-      droppedReferences(current?.value, wanted.value),
-      ...surprisesIn(
-        name,
-        wanted.value,
-        (each) => this.#variables.has(each) || this.#after.has(this.#prefix + each),
-      ),
-      source &&
-        isGuardedInEnvironment(name) &&
-        `${quotedCommand("run")} will not start with it unless you add --env '${name}=${originOf(source)}', because it controls ${powerOf(name)}`,
-    ].filter((note) => typeof note === "string");
-    const isNew = current === undefined;
-    const action = secret.isDeleted === true ? "restore" : isNew ? "create" : "update";
-    return { name, action, isSetting: isNowSetting, notes, source };
+    folder.put(after);
+    if (wanted.protection) folder.setProtection(secret.name, wanted.protection);
+    else if (wanted.details) folder.setMetadata(secret.name, wanted.details);
+    return after;
   }
 
-  #protect(name: string, { protection, details }: Wanted): void {
-    if (protection) {
-      // A restored secret would keep its former key.
-      const { kmsKeyId = this.#before.get(name)?.kmsKeyId && "" } = protection;
-      this.#protections.set(name, { ...protection, kmsKeyId });
-    } else if (details) this.#protections.set(name, details);
+  /**
+   * Chooses the encryption key of a new secret. A key can restrict who may read a value, so by
+   * default the secret gets the folder's most common key. In an empty folder, a promoted variable
+   * keeps the key of its original.
+   */
+  #chooseKey({ like }: Wanted): string | undefined {
+    if (this.#choices.kmsKeyId !== undefined) return this.#choices.kmsKeyId;
+    const keys = this.#folder.keysByFrequency();
+    return keys.length > 0 ? keys[0] : like?.secret.kmsKeyId;
   }
 
-  /** Undefined for a value that is no setting. */
-  #markOf(name: string, wanted: Wanted, { mark }: FolderSecret): string | undefined {
-    const { value, isSetting: isChosen, like } = wanted;
-    const mayMark = this.#choices.marksSettings || mark !== undefined;
-    if (isChosen === true && (mayMark || like === undefined)) return "true";
-    if (!mayMark || typeof value !== "string") return undefined;
-    if (looksLikeSetting(name, value)) return mark === "true" ? mark : autoMark;
-    return wanted.wasSetting && !suggestsCredential(name) ? "true" : undefined;
-  }
+  /** Builds the step for a written variable, given its secret before and after the write. */
+  #describeWrite(name: string, value: Content, before: FolderSecret, after: FolderSecret): Step {
+    const { prefix } = this.#folder;
+    const current = this.#variables.get(name);
+    const origin = sourcesIn(prefix, after).find((each) => each.name === name);
+    const isNowSetting = origin !== undefined && isSetting(origin);
 
-  /** Its neighbours' usual key, or its original's, so that it is not open to more readers. */
-  #keyFor({ like }: Wanted): string | undefined {
-    const counts = new Map<string | undefined, number>();
-    for (const { kmsKeyId } of [...this.#before.values()].filter(hasVariables)) {
-      counts.set(kmsKeyId, (counts.get(kmsKeyId) ?? 0) + 1);
+    const notes: string[] = [];
+    if (origin?.isOwn === false) notes.push(`in ${originOf(origin)}`);
+    if (current !== undefined && current.secret.name !== after.name) {
+      const relation = this.#isInherited(current) ? "now overrides" : "in place of";
+      const replaced = [current, ...current.rivals].map(originOf);
+      notes.push(`${relation} ${replaced.join(" and ")}`);
     }
-    const [usual = [like?.secret.kmsKeyId]] = [...counts].sort(([, one], [, other]) => other - one);
-    return this.#choices.kmsKeyId ?? usual[0];
+    const losesMark = before.mark !== undefined && after.mark !== before.mark;
+    if (losesMark && !isNowSetting) notes.push("no longer a setting");
+    const dropped = findDroppedReferences(current?.value, value);
+    if (dropped.length > 0) {
+      notes.push(`no longer refers to ${dropped.join(", ")}, and will miss its changes`);
+    }
+    const isVariable = (other: string): boolean =>
+      this.#variables.has(other) || this.#folder.has(prefix + other);
+    notes.push(...findLikelyMistakes(name, value, isVariable));
+    if (origin !== undefined && isGuardedInEnvironment(name)) {
+      const flag = `--env '${name}=${originOf(origin)}'`;
+      notes.push(
+        `${quotedCommand("run")} will not start with it unless you add ${flag}, because it controls ${powerOf(name)}`,
+      );
+    }
+
+    const usualAction = current === undefined ? "create" : "update";
+    const action = before.isDeleted === true ? "restore" : usualAction;
+    return { name, action, isSetting: isNowSetting, notes, source: origin };
   }
 
-  /** From every secret of the folder, or a covered one would take its place. */
-  #remove(name: string, current: Variable | undefined): Step {
+  /**
+   * Removes a variable from each secret of the folder that sets it. If the planner deleted only the
+   * secret `DB_HOST`, for example, the key `db#host` would take its place.
+   */
+  #remove(name: string): Step {
+    const current = this.#variables.get(name);
     if (current === undefined) return cannot(name, "there is no such variable", "missing");
-    const all = [current, ...current.covered];
-    const own = all.filter(({ prefix }) => prefix === this.#prefix);
-    if (own.length === 0) {
+    const origins = [current, ...current.covered];
+    const inOwnFolder = origins.filter(({ prefix }) => prefix === this.#folder.prefix);
+    if (inOwnFolder.length === 0) {
       return cannot(name, `it comes from the shared folder ${current.prefix}`, "shared", current);
     }
-    const [login] = own.filter(({ secret }) => secret.isRotated === true);
-    if (login === current) return rotated(login);
-    // Removing a variable that covers a rotated login's brings that one back.
-    const removed = own.filter(({ secret }) => secret.isRotated !== true);
-    for (const { secret, key } of removed) {
-      const latest = this.#after.get(secret.name) ?? secret;
-      const rest =
-        key === undefined || typeof latest.value !== "string"
-          ? undefined
-          : withField(latest.value, key, undefined);
-      this.#put({ ...latest, value: rest, isDeleted: rest === undefined });
-    }
-    const next = all.find((each) => !removed.includes(each));
-    const notes = [
-      ...removed.filter(({ isOwn }) => !isOwn).map((each) => `from ${originOf(each)}`),
-      ...(next === undefined ? [] : [`it now comes from ${originOf(next)}`]),
-    ];
+    if (current.secret.isRotated === true) return rejectRotated(current);
+    // A rotated secret is never changed. If one also sets the variable, its value applies again.
+    const removed = inOwnFolder.filter(({ secret }) => secret.isRotated !== true);
+    for (const { secret, key } of removed) this.#folder.remove(secret.name, key);
+
+    const notes = removed.filter(({ isOwn }) => !isOwn).map((each) => `from ${originOf(each)}`);
+    const successor = origins.find((each) => !removed.includes(each));
+    if (successor !== undefined) notes.push(`it now comes from ${originOf(successor)}`);
     return { name, action: "delete", notes, source: current };
   }
 }
 
-function rotated(source: Source): Step {
-  const reason = `it comes from ${source.secret.name}, which is rotated`;
-  return cannot(source.name, reason, "rotated", source);
+function rejectRotated(variable: Variable): Step {
+  const reason = `it comes from ${variable.secret.name}, which is rotated`;
+  return cannot(variable.name, reason, "rotated", variable);
 }
 
-/** A number, a boolean or a collection stays one if the new value can be. */
-function withKey(object: Content, model: Source, value: Content): string | undefined {
-  const fields = typeof object === "string" ? jsonFields(object) : undefined;
-  if (typeof object !== "string" || typeof value !== "string" || !fields) return undefined;
-  const { key = "", secret } = model;
-  const old = typeof secret.value === "string" ? jsonFields(secret.value)?.get(key) : undefined;
-  const types = [/^-?\d/, /^(?:true|false)$/, /^\[/, /^\{/];
-  const isTyped = types.some((type) => type.test(old ?? "") && type.test(value));
-  const isExact = isTyped && isJson(value) && value === value.trim();
-  return withField(object, key, isExact ? value : JSON.stringify(value));
-}
-
-/** A key of a JSON secret is never marked, because the tag has room for only a few. */
-function markAfter(
-  mark: string | undefined,
-  key: string | undefined,
-  wanted: string | undefined,
-): string | undefined {
-  if (wanted !== undefined) return key === undefined ? wanted : mark;
-  const others = mark?.split(" ").filter((each) => ![key, "true", ""].includes(each)) ?? [];
-  return key === undefined || others.length === 0 ? undefined : others.join(" ");
-}
-
-function droppedReferences(before: Content | undefined, after: Content | undefined): unknown {
+/** Returns the secrets to which the old value refers and the new value does not. */
+function findDroppedReferences(before: Content | undefined, after: Content): string[] {
   const idsIn = (value: Content | undefined): string[] =>
     typeof value === "string" ? referencesIn(value).map(({ secretId }) => secretId) : [];
-  const dropped = new Set(idsIn(before).filter((id) => !idsIn(after).includes(id)));
-  return (
-    dropped.size > 0 && `no longer refers to ${[...dropped].join(", ")}, and will miss its changes`
-  );
+  const kept = new Set(idsIn(after));
+  return [...new Set(idsIn(before))].filter((id) => !kept.has(id));
 }
 
-function changeBetween(before: FolderSecret | undefined, after: FolderSecret): SecretChange {
-  const { name, value = "", mark, kmsKeyId } = after;
-  const tags = mark === undefined || mark === before?.mark ? [] : [{ key: plainTag, value: mark }];
-  const versions = [storedValue(value)];
-  if (before === undefined) return { name, action: "create", versions, tags, kmsKeyId };
-  const expectedVersionId = before.versionId ?? "";
-  if (after.isDeleted === true) return { name, action: "delete", expectedVersionId };
-  return {
-    name,
-    action: "update",
-    expectedVersionId,
-    restore: before.isDeleted === true || undefined,
-    versions: isSameContent(before.value, value) ? [] : versions,
-    tags,
-    removeTagKeys: mark === undefined && before.mark !== undefined ? [plainTag] : [],
-  };
-}
-
-function storedValue(content: Content): Value {
-  return typeof content === "string" ? { secretString: content } : { secretBinary: content };
-}
-
-/** False if one is unknown. */
+/** Compares two values. An unread value is undefined, and never counts as equal to another. */
 export function isSameContent(one: Content | undefined, other: Content | undefined): boolean {
   if (one === undefined || other === undefined) return false;
   return isSameValue(storedValue(one), storedValue(other));

@@ -1,5 +1,8 @@
-// The references between an environment's variables: how one is written, which would break, and
-// what becomes of them in a promotion.
+// Finds, checks and rewrites the references in an environment's values.
+//
+// Nothing here calls the server. A client can therefore evaluate a planned state of the folders,
+// and learn before it saves that removing DB_HOST would break DB_URL. A reference to a secret that
+// the client has not read is assumed to resolve.
 import { secretNameIn } from "../../../base/arn.ts";
 import { jsonFields, plainValue } from "../../../base/json-object.ts";
 import {
@@ -12,83 +15,114 @@ import {
   withReferences,
   type Reference,
 } from "../../../contract/references.ts";
-import { bindingOf } from "./binding.ts";
+import { bindingOf, isPinned } from "./binding.ts";
 import {
   evaluate,
   Evaluator,
+  jsonString,
   missingError,
   UnresolvedError,
   type Need,
   type Stored,
 } from "./evaluator.ts";
-import { isClosed, isLive, originOf, variablesOf, type Content, type Folder } from "./variables.ts";
+import {
+  isClosed,
+  isLive,
+  lastFolder,
+  originOf,
+  variablesOf,
+  type Content,
+  type Folder,
+} from "./variables.ts";
 
-/** Throws `ResolveError`. In a JSON object, references are inside its strings. */
-function parsedReferences(text: string): Reference[] {
+/** Returns the references in a value. Throws `ResolveError` if one is malformed. */
+function parseReferences(text: string): Reference[] {
   if (!text.includes("{{")) return [];
-  const strings = jsonFields(text) && text.match(/"[^"\\]*(?:\\.[^"\\]*)*"/g)?.map(plainValue);
+  // Like the evaluator, parse each string of a JSON object separately.
+  const strings = jsonFields(text) && text.match(jsonString)?.map(plainValue);
   return (strings ?? [text]).flatMap((each) =>
     parseTemplate(each, "its value").filter((part) => typeof part !== "string"),
   );
 }
 
-/** None if one is malformed. */
+/** Returns the references in a value, or an empty list if any of them is malformed. */
 export function referencesIn(text: string): readonly Reference[] {
   try {
-    return parsedReferences(text);
+    return parseReferences(text);
   } catch (error) {
     if (error instanceof ResolveError) return [];
     throw error;
   }
 }
 
-/** Makes `./NAME` refer to the variable NAME also where no secret of the folder has that name. */
-export function withVariablesLocated(folders: readonly Folder[]): (text: string) => string {
-  const { prefix = "", secrets = [], definition } = folders.at(-1) ?? {};
-  // With a definition, the evaluator does that at each read.
+/**
+ * Returns a function that rewrites references to variables as references to the secrets that hold
+ * them. For example, `./DB_HOST` becomes `./db#host` if the folder has no secret `DB_HOST`.
+ *
+ * An environment with a definition needs no such rewriting, because the evaluator looks up the
+ * variable at each read.
+ */
+export function createVariableLocator(folders: readonly Folder[]): (text: string) => string {
+  const { prefix, secrets, definition } = lastFolder(folders);
   if (definition !== undefined) return (text) => text;
   const variables = variablesOf(folders);
-  return (text) =>
-    withReferences(text, ({ secretId, key }) => {
-      const isBare = key === undefined && secretId.startsWith("./");
-      const variable = isBare ? variables.get(secretId.slice(2)) : undefined;
-      const name = absoluteId(secretId, prefix);
-      if (variable === undefined || secrets.some((each) => each.name === name && isLive(each))) {
-        return undefined;
-      }
-      const origin = originOf(variable);
-      return variable.prefix === prefix ? `./${origin.slice(prefix.length)}` : origin;
-    });
+  const locate = ({ secretId, key }: Reference): string | undefined => {
+    if (key !== undefined || !secretId.startsWith("./")) return undefined;
+    const variable = variables.get(secretId.slice("./".length));
+    if (variable === undefined) return undefined;
+    const name = absoluteId(secretId, prefix);
+    if (secrets.some((each) => each.name === name && isLive(each))) return undefined;
+    const origin = originOf(variable);
+    return variable.prefix === prefix ? `./${origin.slice(prefix.length)}` : origin;
+  };
+  return (text) => withReferences(text, locate);
 }
 
 /**
- * Gives a reference's value or error, and reports the secrets that it needs. `unknown` stands in
- * for one that is outside or unread.
+ * Returns a reference's value, or the error that stops it from resolving. It calls `onNeed` for
+ * each secret that it needs. A renderer caches values, so it may not report the references inside a
+ * value a second time.
+ */
+type Renderer = (
+  reference: Reference,
+  onNeed?: (name: string, need: Need) => void,
+) => Content | ResolveError;
+
+/**
+ * Creates a renderer over the values in `folders`. The renderer calls `supplyUnknown` for a value
+ * that may exist but is not at hand: an unread secret, a particular version, or a secret outside
+ * the folders.
  */
 export function rendererOf(
   folders: readonly Folder[],
-  unknown: (reference: Reference) => Stored,
-): (reference: Reference, onNeed?: (name: string, need: Need) => void) => Content | ResolveError {
-  const all = folders.flatMap(({ secrets }) => secrets.filter(isLive));
-  const secrets = new Map(all.map((secret) => [secret.name, secret]));
-  const hasUnread = folders.some(({ prefix, secrets: own }) =>
-    own.some((each) => isClosed(prefix, each)),
+  supplyUnknown: (reference: Reference) => Stored,
+): Renderer {
+  const liveSecrets = folders.flatMap(({ secrets }) => secrets.filter(isLive));
+  const secretsByName = new Map(liveSecrets.map((secret) => [secret.name, secret]));
+  const hasUnknownVariables = folders.some(({ prefix, secrets }) =>
+    secrets.some((each) => isClosed(prefix, each)),
   );
+  const evaluator = new Evaluator("environment");
+  evaluator.binding = bindingOf(folders, variablesOf(folders));
+  const hasDefinition = evaluator.binding !== undefined;
+
+  // An environment with a definition does not list subfolders that are environments themselves. A
+  // secret in a subfolder may therefore exist even though it is not listed.
+  const wouldBeListed = (name: string): boolean =>
+    folders.some(({ prefix }) =>
+      hasDefinition ? folderOf(name) === prefix : name.startsWith(prefix),
+    );
+
   const supply = ({ reference, chain }: Need): Stored => {
-    const { secretId, versionId = reference.versionStage } = reference;
-    const secret = secrets.get(secretId);
-    if (secret?.value !== undefined && versionId === undefined) return secret;
-    const mayBeKey = reference.isRelative === true && evaluator.binding !== undefined && hasUnread;
-    if (secret !== undefined || mayBeKey || !isInside(secretId)) return unknown(reference);
+    const secret = secretsByName.get(reference.secretId);
+    if (secret?.value !== undefined && !isPinned(reference)) return secret;
+    // `./DB_HOST` may mean the key `host` of a secret `db` that has not been read.
+    const mayBeUnreadKey = reference.isRelative === true && hasDefinition && hasUnknownVariables;
+    const mayExist = secret !== undefined || mayBeUnreadKey || !wouldBeListed(reference.secretId);
+    if (mayExist) return supplyUnknown(reference);
     throw missingError(chain, "there is no such secret");
   };
-  const [variables, evaluator] = [variablesOf(folders), new Evaluator("environment")];
-  evaluator.binding = bindingOf(folders, variables);
-  // With a definition, a folder inside may be an environment of its own.
-  const isInside = (name: string): boolean =>
-    folders.some(({ prefix }) =>
-      evaluator.binding ? folderOf(name) === prefix : name.startsWith(prefix),
-    );
+
   return (reference, onNeed) => {
     try {
       return evaluate(evaluator.render([reference]), (need) => {
@@ -102,31 +136,35 @@ export function rendererOf(
   };
 }
 
-/** Why each variable could not be resolved, as far as the secrets of these folders show it. */
+/** Maps the name of each variable that is known not to resolve to the reason. */
 export function brokenReferences(folders: readonly Folder[]): ReadonlyMap<string, string> {
   const render = rendererOf(folders, ({ secretId }) => ({ name: secretId }));
-  return new Map(
-    [...variablesOf(folders)].flatMap(([name, { secret, key }]) => {
-      const outcome = render({ secretId: secret.name, key });
-      return outcome instanceof ResolveError ? [[name, forecastOf(outcome)]] : [];
-    }),
-  );
+  const reasons = new Map<string, string>();
+  for (const [name, { secret, key }] of variablesOf(folders)) {
+    const rendered = render({ secretId: secret.name, key });
+    if (rendered instanceof ResolveError) reasons.set(name, forecastOf(rendered));
+  }
+  return reasons;
 }
 
-/** Why a variable would not resolve, as a part of a sentence. */
+/** Returns why a variable would not resolve, as a clause that fits into a longer message. */
 export function forecastOf(error: Error): string {
   if (error instanceof UnresolvedError) return error.forecast;
   const advice = error instanceof MalformedReference ? "; as text, write {{!holdfast:" : "";
-  return error.message.replace(/^[A-Z](?=[a-z]+ )/, (first) => first.toLowerCase()) + advice;
+  const clause = error.message.replace(/^[A-Z](?=[a-z]+ )/, (first) => first.toLowerCase());
+  return clause + advice;
 }
 
-/** The secrets in `folder` that the text refers to by their full names or ARNs. */
+/** Returns the secrets in `folder` to which the text refers by their full names or ARNs. */
 export function referencesInto(text: string, folder: string): readonly string[] {
   const names = referencesIn(text).map(({ secretId }) => secretNameIn(secretId));
   return [...new Set(names.filter((name) => name.startsWith(folder)))];
 }
 
-/** With each reference into `folder` made relative, so that a copy refers to its own folder. */
+/**
+ * Makes each reference into `folder` relative: `shop/dev/HOST` becomes `./HOST`. When the text is
+ * copied to another environment, it then refers to that environment's HOST. ARNs stay unchanged.
+ */
 export function withRelativeReferences(text: string, folder: string): string {
   return withReferences(text, ({ secretId, key }) => {
     if (!secretId.startsWith(folder)) return undefined;
