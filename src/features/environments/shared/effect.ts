@@ -1,296 +1,210 @@
-// The one renderer of a batch's effect, for the command line, the console and a review.
-import { someOf } from "../../../base/text.ts";
-import type {
-  BatchEffect,
-  EnvironmentEffect,
-  LockOut,
-  VariableEffect,
-} from "../../../generated/public-contract.ts";
-import { quotedCommand } from "../../../contract/commands/remedy.ts";
-import { sharedFolderOf } from "../../../base/share-holders.ts";
+// Turns the effect of a batch, which the server reports in a dry run, into rows for a person to
+// read. The command line, the console and the review of a proposal all show these same rows:
+//
+//   shop/prod/     DB_HOST and DB_URL change
+//                  readers now also need keys/MAIL
+//   12 previews    DB_URL changes
+//   1 environment  reached, but not checked: the plan is at its limit
+//
+// Every break gives a row that needs the user's consent. So does every lock-out, unless a share
+// that the client is about to create prevents it. Environments that the server could not check get
+// a row too, so that they are not mistaken for unaffected ones.
+//
+// effect-findings.ts words the findings for one environment. This file selects and groups them.
+import type { BatchEffect } from "../../../generated/public-contract.ts";
+import {
+  describeBreaks,
+  describeChanges,
+  describeLockOuts,
+  describeNewSources,
+  formatCount,
+  formatList,
+  hasDetails,
+  type Finding,
+} from "./effect-findings.ts";
+import {
+  affectedEnvironments,
+  withPlannedShares,
+  type AffectedEnvironment,
+} from "./affected-environments.ts";
 import type { Share } from "./shares.ts";
 
 export interface EffectRow {
-  /** An environment, or a group such as `12 previews`. */
+  /** The label names an environment, or a group such as `12 previews`. */
   readonly label: string;
   readonly text: string;
-  /** A `break` and a `lock-out` need consent. A `warning` could do harm later. */
+  /**
+   * A `break` or a `lock-out` needs the user's consent. A `warning` describes possible later harm.
+   */
   readonly kind: "change" | "warning" | "lock-out" | "break";
 }
 
 export interface EffectContext {
-  /** The folders whose changes the client lists itself. Their plain changes get no row. */
+  /**
+   * The client lists the changes in these folders itself, so their ordinary changes get no rows.
+   */
   readonly own?: readonly string[];
-  /** The changes that a review lists. Other variables of `own` that follow them get a row. */
+  /**
+   * The review of a proposal lists these secrets itself. If this field is present, the other
+   * changed variables of the `own` folders do get rows, such as a DB_URL that refers to a proposed
+   * DB_HOST.
+   */
   readonly reviewed?: readonly { readonly name?: string }[] | undefined;
-  /** The shares that are made before the change. */
+  /** The client will create these shares before it applies the batch. */
   readonly shares?: readonly Share[];
 }
 
-type Finding = Omit<EffectRow, "label">;
-
-const maxNamed = 12;
-const verbs = {
-  added: ["is added", "are added"],
-  removed: ["is removed", "are removed"],
-  changed: ["changes", "change"],
-  may_change: ["may change", "may change"],
-} as const;
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+/** Collects the environments that have the same finding and are shown in one row. */
+interface Group extends Finding {
+  readonly shareFolder: string;
+  readonly labels: string[];
 }
 
-function homeOf({ folders }: EnvironmentEffect): string {
-  return folders.at(-1) ?? "";
-}
+const maxLabelWidth = 40;
 
 export function effectRows(effect: BatchEffect, context: EffectContext = {}): readonly EffectRow[] {
   const { hiddenEnvironments: hidden = 0, omittedEnvironments: omitted = 0 } = effect;
-  const isOwn = (each: EnvironmentEffect): boolean => context.own?.includes(homeOf(each)) === true;
-  const groups = new Map<
-    string,
-    Finding & { readonly labels: string[]; readonly folder: string }
-  >();
-  for (const each of afterSharing(effect, context)) {
-    const changes =
-      isOwn(each) && each.definition !== "updated" ? ownChanges(each, context) : changesIn(each);
-    for (const finding of [...breaksIn(each), ...changes, ...lockOutsIn(each, context)]) {
-      const [label, folder] = [each.folders.join(" + "), sharedFolderOf(homeOf(each))];
-      const key = `${folder === homeOf(each) ? label : folder} ${finding.text}`;
-      const group = groups.get(key) ?? { ...finding, folder, labels: [] };
+  const environments = withPlannedShares(affectedEnvironments(effect), context.shares);
+  return [
+    ...labelGroups(groupFindings(environments, context)),
+    ...describeUnchecked(hidden, "you may not describe them, which needs a grant of list"),
+    ...warnOfHiddenReaders(environments, hidden),
+    ...describeUnchecked(omitted, "the plan is at its limit"),
+  ];
+}
+
+/** Merges the equal findings of one application's previews. Other environments stay separate. */
+function groupFindings(
+  environments: readonly AffectedEnvironment[],
+  context: EffectContext,
+): Group[] {
+  const groups = new Map<string, Group>();
+  for (const environment of environments) {
+    const { label, shareFolder, isPreview } = environment;
+    const findings = [
+      ...describeBreaks(environment),
+      ...describeUnlistedChanges(environment, context),
+      ...describeLockOuts(environment),
+      ...describeNewSources(environment),
+    ];
+    for (const finding of findings) {
+      const key = `${isPreview ? shareFolder : label} ${finding.text}`;
+      const group = groups.get(key) ?? { ...finding, shareFolder, labels: [] };
       group.labels.push(label);
       groups.set(key, group);
     }
   }
-  const several = [...groups.values()].filter(({ labels }) => labels.length > 1);
-  const isAmbiguous = new Set(several.map(({ folder }) => folder)).size > 1;
-  const rows = Array.from(groups.values(), ({ labels, folder, kind, text }) => {
-    const group = `${labels.length} ${isAmbiguous ? `in ${folder}` : "previews"}`;
-    return { label: labels.length > 1 ? group : labels.join(), kind, text };
+  return [...groups.values()];
+}
+
+/**
+ * Makes a row of each group. A group of several environments is labelled `12 previews`, or `12 in
+ * shop/previews/` if more than one application has such a group.
+ */
+function labelGroups(groups: readonly Group[]): EffectRow[] {
+  const merged = groups.filter(({ labels }) => labels.length > 1);
+  const spansApplications = new Set(merged.map(({ shareFolder }) => shareFolder)).size > 1;
+  return groups.map(({ labels, shareFolder, kind, text }) => {
+    const which = spansApplications ? `in ${shareFolder}` : "previews";
+    const label = labels.length > 1 ? `${labels.length} ${which}` : labels.join();
+    return { label, kind, text };
   });
-  const unchecked = (count: number, why: string): EffectRow[] =>
-    count > 0
-      ? [
-          {
-            label: counted(count, "environment"),
-            text: `reached, but not checked: ${why}`,
-            kind: "change",
-          },
-        ]
-      : [];
-  return [
-    ...rows,
-    ...unchecked(hidden, "you may not describe them, which needs a grant of list"),
-    ...hiddenReaders(effect),
-    ...unchecked(omitted, "the plan is at its limit"),
-  ];
 }
 
-/** A new reference is inherited with its value, whereas a new include is not. */
-function hiddenReaders({ environments, hiddenEnvironments: hidden = 0 }: BatchEffect): EffectRow[] {
-  const sources = environments.flatMap(({ newSources }) =>
-    newSources.map(({ source = "" }) => source),
+/** Describes the changes of an environment, except for those that the client lists itself. */
+function describeUnlistedChanges(
+  environment: AffectedEnvironment,
+  { own = [], reviewed }: EffectContext,
+): Iterable<Finding> {
+  const { home, definition } = environment;
+  // An updated definition can change inherited variables, which the client's own list lacks.
+  if (!own.includes(home) || definition === "updated") return describeChanges(environment);
+  if (!reviewed) return [...describeChanges(environment)].filter(({ kind }) => kind !== "change");
+  const listedSecrets = new Set(reviewed.map(({ name }) => name));
+  const variables = environment.variables.filter(
+    (variable) => hasDetails(variable) || !listedSecrets.has(home + variable.name),
   );
+  return describeChanges({ ...environment, variables });
+}
+
+function describeUnchecked(count: number, reason: string): EffectRow[] {
+  if (count <= 0) return [];
+  const text = `reached, but not checked: ${reason}`;
+  return [{ label: formatCount(count, "environment"), text, kind: "change" }];
+}
+
+/**
+ * Warns of possible lock-outs in the environments that the caller may not see.
+ *
+ * If `shared/SMTP_URL` starts to refer to `keys/MAIL`, a hidden environment that includes `shared/`
+ * inherits that reference, and its readers need `keys/MAIL` too. A newly included folder needs no
+ * warning, because includes are not inherited.
+ */
+function warnOfHiddenReaders(
+  environments: readonly AffectedEnvironment[],
+  hiddenCount: number,
+): EffectRow[] {
+  const sources = environments.flatMap(({ newSources }) => newSources.map(({ source }) => source));
   const secrets = [...new Set(sources.filter((each) => !each.endsWith("/")))];
-  if (hidden === 0 || secrets.length === 0) return [];
-  const text = `readers may also need ${listed(secrets)}, with a share for each environment`;
-  return [{ label: counted(hidden, "environment"), text, kind: "lock-out" }];
+  if (hiddenCount === 0 || secrets.length === 0) return [];
+  const text = `readers may also need ${formatList(secrets)}, with a share for each environment`;
+  return [{ label: formatCount(hiddenCount, "environment"), text, kind: "lock-out" }];
 }
 
-/** The rows in two columns. A label is not repeated. */
+/** Formats the rows in two columns for a terminal. Consecutive rows show their label only once. */
 export function effectLines(rows: readonly EffectRow[]): readonly string[] {
-  const width = Math.min(40, Math.max(...rows.map(({ label }) => label.length)));
-  return rows.map(
-    ({ label, text }, at) =>
-      `${(label === rows[at - 1]?.label ? "" : label).padEnd(width)}  ${text}`,
-  );
+  const longest = Math.max(...rows.map(({ label }) => label.length));
+  const width = Math.min(maxLabelWidth, longest);
+  return rows.map(({ label, text }, index) => {
+    const shownLabel = label === rows[index - 1]?.label ? "" : label;
+    return `${shownLabel.padEnd(width)}  ${text}`;
+  });
 }
 
 export function needsConsent(rows: readonly EffectRow[]): boolean {
   return rows.some(({ kind }) => kind === "break" || kind === "lock-out");
 }
 
-/** Like the message of `environments_broken`, but it names every environment in the effect. */
+/**
+ * Returns an error message if the batch breaks any environment. The message resembles the server's
+ * error `environments_broken`, but names every broken environment that the effect lists.
+ */
 export function breakMessage({
   environments,
   omittedEnvironments: omitted = 0,
 }: BatchEffect): string | undefined {
   const broken = environments.filter(({ problems }) => problems.length > 0);
   if (broken.length === 0) return undefined;
-  return [
-    `With this change, ${broken.length > 1 ? `${broken.length} environments` : "an environment"} would no longer resolve.`,
-    ...broken.flatMap(({ folders, problems }) =>
-      problems
-        .slice(0, broken.length > 2 ? 1 : undefined)
-        .map((each) => `In ${folders.join(" + ")}: ${each}.`),
-    ),
-    ...(omitted > 0 ? [`Not checked: ${counted(omitted, "more environment")}.`] : []),
-  ].join(" ");
+  const subject = broken.length > 1 ? `${broken.length} environments` : "an environment";
+  const sentences = [`With this change, ${subject} would no longer resolve.`];
+  for (const { folders, problems } of broken) {
+    const shown = broken.length > 2 ? problems.slice(0, 1) : problems;
+    for (const problem of shown) sentences.push(`In ${folders.join(" + ")}: ${problem}.`);
+  }
+  if (omitted > 0) sentences.push(`Not checked: ${formatCount(omitted, "more environment")}.`);
+  return sentences.join(" ");
 }
 
-/** The shares to offer with the change. */
-export function sharesToOffer({ environments }: BatchEffect): readonly Share[] {
-  const shares = environments.flatMap((each) => {
-    const sources = [
-      ...each.newSources.filter(({ isShared }) => !isShared),
-      ...each.lockedOut.filter(({ isLiftedByShare }) => isLiftedByShare),
-    ];
-    return sources.map(({ source = "" }) => ({ folder: sharedFolderOf(homeOf(each)), source }));
-  });
-  return [...new Map(shares.map((each) => [`${each.folder} ${each.source}`, each])).values()];
+/**
+ * Returns the shares that a client should offer to create along with the batch. There is one for
+ * each new source that is not shared yet, and one for each source whose share would prevent a
+ * lock-out.
+ */
+export function sharesToOffer(effect: BatchEffect): readonly Share[] {
+  const shares = new Map<string, Share>();
+  for (const { shareFolder: folder, newSources, lockedOut } of affectedEnvironments(effect)) {
+    const unshared = newSources.filter(({ isShared }) => !isShared);
+    const preventable = lockedOut.filter(({ isLiftedByShare }) => isLiftedByShare);
+    for (const { source } of [...unshared, ...preventable]) {
+      shares.set(`${folder} ${source}`, { folder, source });
+    }
+  }
+  return [...shares.values()];
 }
 
-/** The principals that stay locked out in spite of the shares. */
+/** Returns the principals that the batch locks out even after the planned shares are created. */
 export function lockedOutIn(effect: BatchEffect, context: EffectContext = {}): string[] {
-  const all = afterSharing(effect, context).flatMap(({ lockedOut }) => lockedOut);
-  return [...new Set(all.map(({ principal = "" }) => principal))];
-}
-
-function willShare(
-  environment: EnvironmentEffect,
-  { shares = [] }: EffectContext,
-  source = "",
-): boolean {
-  const folder = sharedFolderOf(homeOf(environment));
-  return shares.some((each) => each.folder === folder && each.source === source);
-}
-
-/** A reader who gets a source through one environment's share has it in the others too. */
-function afterSharing({ environments }: BatchEffect, context: EffectContext): EnvironmentEffect[] {
-  const keyOf = ({ principal, source, secret }: LockOut): string =>
-    [principal, source, secret].join(" ");
-  const lifted = new Set(
-    environments.flatMap((each) =>
-      each.lockedOut
-        .filter(
-          ({ isLiftedByShare, source }) => isLiftedByShare && willShare(each, context, source),
-        )
-        .map(keyOf),
-    ),
-  );
-  return environments.map((each) => ({
-    ...each,
-    lockedOut: each.lockedOut.filter((one) => !lifted.has(keyOf(one))),
-  }));
-}
-
-function* breaksIn({ problems, omittedProblems: more = 0 }: EnvironmentEffect): Generator<Finding> {
-  for (const each of problems) yield { kind: "break", text: `would no longer resolve: ${each}` };
-  if (more > 0) yield { kind: "break", text: `has ${counted(more, "more problem")}` };
-}
-
-function* lockOutsIn(environment: EnvironmentEffect, context: EffectContext): Generator<Finding> {
-  const {
-    lockedOut: locked,
-    newSources,
-    hasUncheckedReaders,
-    omittedLockOuts: more = 0,
-  } = environment;
-  const isSure = !environment.uncheckedValues;
-  for (const needed of new Set(locked.map(({ secret, source = "" }) => secret ?? source))) {
-    const lacking = locked.filter(({ secret, source }) => (secret ?? source) === needed);
-    const [{ principal = "", source = "" } = {}, other] = lacking;
-    const who = other
-      ? `${listed(lacking.map((each) => each.principal ?? ""))} ${isSure ? "are" : "may be"}`
-      : `${principal} ${isSure ? "is" : "may be"}`;
-    const grant = quotedCommand("access grant", other ? "WHO" : principal, "read", source);
-    yield {
-      kind: "lock-out",
-      text: `${who} locked out without a right to read ${needed}, such as ${grant}`,
-    };
-  }
-  if (more > 0) {
-    yield { kind: "lock-out", text: `${counted(more, "more reader")} may be locked out` };
-  }
-  for (const { source = "", isShared } of newSources) {
-    const text = `readers now also need ${source}`;
-    if (isShared === true || willShare(environment, context, source)) {
-      const others =
-        sharedFolderOf(homeOf(environment)) === homeOf(environment)
-          ? "by policy"
-          : "by policy or of a single preview";
-      if (hasUncheckedReaders) {
-        yield { kind: "change", text: `${source} is shared; readers ${others} were not checked` };
-      }
-    } else if (hasUncheckedReaders) yield { kind: "lock-out", text };
-    else if (
-      environment.definition !== "created" &&
-      !locked.some((each) => each.source === source)
-    ) {
-      yield { kind: "warning", text };
-    }
-  }
-}
-
-function listed(names: readonly string[]): string {
-  if (names.length < 2 || names.length > maxNamed) return someOf(names, maxNamed);
-  return `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
-}
-
-function ownChanges(
-  environment: EnvironmentEffect,
-  { reviewed }: EffectContext,
-): Iterable<Finding> {
-  if (!reviewed) return [...changesIn(environment)].filter(({ kind }) => kind !== "change");
-  const written = new Set(reviewed.map(({ name }) => name));
-  const variables = environment.variables.filter(
-    (each) => detailsOf(each).length > 0 || !written.has(`${homeOf(environment)}${each.name}`),
-  );
-  return changesIn({ ...environment, variables });
-}
-
-function* changesIn(environment: EnvironmentEffect): Generator<Finding> {
-  const {
-    variables,
-    definition,
-    omittedVariables: omitted = 0,
-    uncheckedValues: unchecked = 0,
-  } = environment;
-  if (definition === "deleted") yield { kind: "change", text: "is no longer an environment" };
-  const plain = variables.filter((each) => detailsOf(each).length === 0);
-  for (const [change, [one, many]] of Object.entries(verbs)) {
-    const names = plain.flatMap((each) => (each.change === change ? (each.name ?? "") : []));
-    if (names.length > 0) {
-      yield { kind: "change", text: `${listed(names)} ${names.length > 1 ? many : one}` };
-    }
-  }
-  for (const each of variables.filter((variable) => !plain.includes(variable))) {
-    const { name = "", change, cut, staysWith } = each;
-    const verb = Object.entries(verbs).flatMap(([key, [one]]) => (key === change ? one : []));
-    const isHarmful = staysWith.length > 0 || cut.some(({ isRotated }) => isRotated);
-    yield {
-      kind: isHarmful ? "warning" : "change",
-      text: `${name} ${[...verb, ...detailsOf(each)].join(", and ")}`,
-    };
-  }
-  for (const text of environment.movedDatabases) yield { kind: "warning", text };
-  if (omitted > 0) {
-    yield { kind: "change", text: `${counted(omitted, "more variable")} may change` };
-  }
-  if (unchecked > 0) {
-    yield {
-      kind: "change",
-      text: `not checked: ${counted(unchecked, "value")} that you cannot read in full`,
-    };
-  }
-}
-
-function detailsOf(variable: VariableEffect): readonly string[] {
-  const {
-    change,
-    originBefore = "another secret",
-    originAfter = "another secret",
-    cut,
-    deletedInherited,
-    staysWith,
-  } = variable;
-  const lost = cut.map(({ name = "", isRotated }) => (isRotated ? `the rotated ${name}` : name));
-  return [
-    change === "moved" && `comes from ${originAfter} instead of ${originBefore}`,
-    lost.length > 0 && `no longer follows ${listed(lost)}`,
-    deletedInherited !== undefined &&
-      `stays, although the inherited ${deletedInherited} is deleted`,
-    staysWith.length > 0 && `still refers to ${listed(staysWith)}, which is overridden here`,
-  ].filter((each) => each !== false);
+  const environments = withPlannedShares(affectedEnvironments(effect), context.shares);
+  const lockOuts = environments.flatMap(({ lockedOut }) => lockedOut);
+  return [...new Set(lockOuts.map(({ principal }) => principal))];
 }

@@ -1,0 +1,105 @@
+// Prepares the effect of a batch, as the server reports it in a dry run, for a client to show.
+//
+// The generated types make every name optional, although the server always sends it. This file
+// applies the defaults once, so that the code that words the effect can rely on the names. It also
+// adjusts the effect for shares that the client plans to create, of which the server knows nothing
+// yet.
+import { sharedFolderOf } from "../../../base/share-holders.ts";
+import type {
+  BatchEffect,
+  CutReference,
+  EnvironmentEffect,
+  LockOut,
+  NewSource,
+  VariableEffect,
+} from "../../../generated/public-contract.ts";
+import type { Share } from "./shares.ts";
+
+export interface AffectedVariable extends VariableEffect {
+  readonly name: string;
+  readonly cut: readonly (CutReference & { readonly name: string })[];
+}
+
+export interface LockedOutReader extends LockOut {
+  readonly principal: string;
+  readonly source: string;
+}
+
+export interface AffectedEnvironment extends EnvironmentEffect {
+  /** This is the environment's own folder, such as `shop/previews/12/`. */
+  readonly home: string;
+  /**
+   * The label is `shop/prod/`, or `shared/ + shop/prod/` for a list of folders without a
+   * definition.
+   */
+  readonly label: string;
+  /**
+   * The environment's sources are shared with the readers of this folder. It equals `home`, except
+   * that all previews of an application use their common folder, such as `shop/previews/`.
+   */
+  readonly shareFolder: string;
+  readonly isPreview: boolean;
+  readonly variables: readonly AffectedVariable[];
+  readonly newSources: readonly (NewSource & { readonly source: string })[];
+  readonly lockedOut: readonly LockedOutReader[];
+}
+
+export function affectedEnvironments({ environments }: BatchEffect): AffectedEnvironment[] {
+  return environments.map((environment) => {
+    const { folders, variables, newSources, lockedOut } = environment;
+    const home = folders.at(-1) ?? "";
+    const shareFolder = sharedFolderOf(home);
+    return {
+      ...environment,
+      home,
+      label: folders.join(" + "),
+      shareFolder,
+      isPreview: shareFolder !== home,
+      variables: variables.map(affectedVariable),
+      newSources: newSources.map(({ source = "", ...rest }) => ({ ...rest, source })),
+      lockedOut: lockedOut.map(({ principal = "", source = "", ...rest }) => ({
+        ...rest,
+        principal,
+        source,
+      })),
+    };
+  });
+}
+
+function affectedVariable(variable: VariableEffect): AffectedVariable {
+  const cut = variable.cut.map(({ name = "", ...rest }) => ({ ...rest, name }));
+  return { ...variable, name: variable.name ?? "", cut };
+}
+
+/**
+ * Returns the environments as they will be affected once `shares` exist. The sources of those
+ * shares count as shared, and the lock-outs that the shares prevent are removed.
+ *
+ * A share for one environment can prevent a lock-out in another. If Ann gets `keys/MAIL` as a
+ * reader of `shop/dev/`, she can also read that secret when she reads `shop/prod/`.
+ */
+export function withPlannedShares(
+  environments: readonly AffectedEnvironment[],
+  shares: readonly Share[] = [],
+): AffectedEnvironment[] {
+  const willShare = (folder: string, source: string): boolean =>
+    shares.some((each) => each.folder === folder && each.source === source);
+  const keyOf = ({ principal, source, secret }: LockOut): string =>
+    [principal, source, secret].join(" ");
+
+  const prevented = new Set<string>();
+  for (const { shareFolder, lockedOut } of environments) {
+    for (const lockOut of lockedOut) {
+      const { isLiftedByShare, source } = lockOut;
+      if (isLiftedByShare && willShare(shareFolder, source)) prevented.add(keyOf(lockOut));
+    }
+  }
+  return environments.map((environment) => ({
+    ...environment,
+    newSources: environment.newSources.map(({ source, isShared }) => ({
+      source,
+      isShared: isShared === true || willShare(environment.shareFolder, source),
+    })),
+    lockedOut: environment.lockedOut.filter((lockOut) => !prevented.has(keyOf(lockOut))),
+  }));
+}
