@@ -1,8 +1,14 @@
-// A value that moves to another secret takes its key, tags and description with it.
+// Keeps a value protected when it moves to another secret.
+//
+// Renaming the variable API_KEY to STRIPE_KEY creates one secret and deletes another. The old
+// secret's encryption key and tags may restrict who can read the value, so the new secret gets
+// both, along with the description. A resource policy is not carried over, so a secret that has one
+// cannot be renamed.
 import { canonicalJson } from "../../../base/json-object.ts";
 import type {
   DescribeSecretResponse,
   GetResourcePolicyResponse,
+  Tag,
 } from "../../../generated/public-contract.ts";
 import { plainTag } from "../../../contract/sensitive.ts";
 import type { Protection, Wanted } from "./changes.ts";
@@ -15,26 +21,42 @@ export interface Describer {
   getResourcePolicy(request: { secretId: string }): Promise<GetResourcePolicyResponse>;
 }
 
-/** Otherwise, why the secrets have none in common. */
+/**
+ * Combines the encryption key, tags and description of several secrets, for a new secret that takes
+ * over their value. Returns a message instead if their keys or the values of a tag conflict.
+ */
 export async function commonProtection(
-  reader: Describer,
-  holders: readonly string[],
+  client: Describer,
+  secretNames: readonly string[],
 ): Promise<Protection | string> {
-  const all: DescribeSecretResponse[] = [];
-  for (const secretId of holders) all.push(await reader.describeSecret({ secretId }));
-  const keys = new Set(all.map(({ kmsKeyId }) => kmsKeyId).filter(Boolean));
-  const tags = all.flatMap((each) => each.tags ?? []).filter(({ key }) => key !== plainTag);
-  const byKey = new Map(tags.map((tag) => [tag.key, tag]));
-  if (keys.size > 1 || tags.some(({ key, value }) => byKey.get(key)?.value !== value)) {
-    return `${holders.join(" and ")} differ in their keys or in the value of a tag`;
+  const secrets: DescribeSecretResponse[] = [];
+  for (const secretId of secretNames) secrets.push(await client.describeSecret({ secretId }));
+  const kmsKeyIds = new Set(secrets.map((each) => each.kmsKeyId).filter(Boolean));
+  const tags = secrets.flatMap(tagsToCarry);
+  const tagsByKey = new Map(tags.map((tag) => [tag.key, tag]));
+  const hasTagConflict = tags.some(({ key, value }) => tagsByKey.get(key)?.value !== value);
+  if (kmsKeyIds.size > 1 || hasTagConflict) {
+    return `${secretNames.join(" and ")} differ in their keys or in the value of a tag`;
   }
-  const description = all.map((each) => each.description).find(Boolean);
-  return { kmsKeyId: [...keys][0], tags: [...byKey.values()], description };
+  const [kmsKeyId] = kmsKeyIds;
+  const description = secrets.map((each) => each.description).find(Boolean);
+  return { kmsKeyId, tags: [...tagsByKey.values()], description };
 }
 
-/** What the new name of a variable needs. `former` has each variable that it may have been. */
+/**
+ * Returns all tags except the one that marks a setting, which the planner sets for each new value.
+ */
+function tagsToCarry({ tags }: DescribeSecretResponse): Tag[] {
+  return tags?.filter(({ key }) => key !== plainTag) ?? [];
+}
+
+/**
+ * Returns what a renamed variable takes over from its old secret, or why it cannot be renamed.
+ * `former` is a list because `holdfast edit` recognizes a rename by the value, which several of the
+ * old variables may have had.
+ */
 export async function renamedFrom(
-  reader: Describer,
+  client: Describer,
   former: readonly Source[],
 ): Promise<Omit<Wanted, "value"> | { readonly reason: string }> {
   const rotated = former.find(({ secret }) => secret.isRotated)?.secret.name;
@@ -43,14 +65,15 @@ export async function renamedFrom(
       reason: `${rotated} is rotated, and keeps its name; add a variable that refers to it`,
     };
   }
-  const holders = [...new Set(former.map(({ secret }) => secret.name))];
-  for (const secretId of holders) {
-    if (!(await reader.getResourcePolicy({ secretId })).resourcePolicy) continue;
+  const secretNames = [...new Set(former.map(({ secret }) => secret.name))];
+  for (const secretId of secretNames) {
+    const { resourcePolicy } = await client.getResourcePolicy({ secretId });
+    if (!resourcePolicy) continue;
     return {
       reason: `${secretId} has a resource policy, which would not follow a rename; remove the policy first, and attach it again afterwards`,
     };
   }
-  const protection = await commonProtection(reader, holders);
+  const protection = await commonProtection(client, secretNames);
   if (typeof protection === "string") return { reason: `${protection}; rename one at a time` };
   return {
     protection,
@@ -63,46 +86,59 @@ export async function renamedFrom(
   };
 }
 
-/** Names the protection that the secret value of `former` would lose in an existing variable. */
+/**
+ * Checks a value that moves from the variables `former` into an existing variable. Returns a
+ * message if the target's secret lacks a resource policy, encryption key or tag that protects the
+ * value now. Settings are not checked, because they are not sensitive.
+ */
 export async function lossIn(
-  reader: Describer,
+  client: Describer,
   { secret: target }: Source,
   former: readonly Source[],
 ): Promise<string | undefined> {
-  const policyOf = async (secretId: string): Promise<string | undefined> =>
-    canonicalJson((await reader.getResourcePolicy({ secretId })).resourcePolicy);
-  const tagsOf = async (secretId: string): Promise<string[]> =>
-    ((await reader.describeSecret({ secretId })).tags ?? [])
-      .filter(({ key }) => key !== plainTag)
-      .map(({ key, value }) => JSON.stringify([key, value]));
+  const readPolicy = async (secretId: string): Promise<string | undefined> => {
+    const { resourcePolicy } = await client.getResourcePolicy({ secretId });
+    return canonicalJson(resourcePolicy);
+  };
+  const readTags = async (secretId: string): Promise<string[]> => {
+    const described = await client.describeSecret({ secretId });
+    return tagsToCarry(described).map(({ key, value }) => JSON.stringify([key, value]));
+  };
   for (const { secret } of former.filter((each) => !isSetting(each))) {
-    const policy = await policyOf(secret.name);
-    if (policy && policy !== (await policyOf(target.name))) {
+    const policy = await readPolicy(secret.name);
+    if (policy && policy !== (await readPolicy(target.name))) {
       return `${secret.name} has a resource policy that ${target.name} lacks`;
     }
-    const [had, has] = [await tagsOf(secret.name), await tagsOf(target.name)];
-    if (
-      (secret.kmsKeyId && secret.kmsKeyId !== target.kmsKeyId) ||
-      had.some((tag) => !has.includes(tag))
-    ) {
+    const formerTags = await readTags(secret.name);
+    const targetTags = await readTags(target.name);
+    const losesKey = Boolean(secret.kmsKeyId) && secret.kmsKeyId !== target.kmsKeyId;
+    const losesTag = formerTags.some((tag) => !targetTags.includes(tag));
+    if (losesKey || losesTag) {
       return `the value of ${secret.name} would lose its key or tags there`;
     }
   }
   return undefined;
 }
 
-/** A note on the environments that include `folder`, and keep an override under the old name. */
+/**
+ * Returns a warning if renaming the variable `name` in `folder` leaves overrides behind.
+ *
+ * Suppose that `shop/prod/` includes `shared/` and overrides its HOST. After `shared/HOST` is
+ * renamed to DB_HOST, production gets the inherited DB_HOST and not its own value. The environments
+ * in `renamedIn` are skipped, because the caller renames the variable there too.
+ */
 export async function strandedOverrides(
-  reader: EnvironmentClient,
+  client: EnvironmentClient,
   folder: string,
   name: string,
   renamedIn: readonly string[] = [],
 ): Promise<string[]> {
   const stranded: string[] = [];
-  const heirs = await unless(["unknown_operation"], foldersWith(reader, { source: folder }));
-  for (const heir of heirs?.filter((each) => !renamedIn.includes(each)) ?? []) {
-    const own = foldersIn(await reader.getEnvironment({ name: heir, view: "secrets" })).slice(-1);
-    if (variablesOf(own).has(name)) stranded.push(heir);
+  const includers = await unless(["unknown_operation"], foldersWith(client, { source: folder }));
+  for (const includer of includers?.filter((each) => !renamedIn.includes(each)) ?? []) {
+    const folders = foldersIn(await client.getEnvironment({ name: includer, view: "secrets" }));
+    const ownVariables = variablesOf(folders.slice(-1));
+    if (ownVariables.has(name)) stranded.push(includer);
   }
   if (stranded.length === 0) return [];
   return [

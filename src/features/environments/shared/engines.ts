@@ -1,30 +1,41 @@
-// How variables name databases and their logins.
+// Recognizes database engines from names and ports, and recognizes the variables that may hold a
+// database login. For example, both `postgresql` and the port 5432 suggest the engine `postgres`.
 
-/** By the prefix of a built-in function's name: what URLs and frameworks call it, and its port. */
+/**
+ * Each key is the prefix of the names of that engine's built-in functions. `aliases` matches what
+ * URLs and frameworks call the engine, and `port` is its default port.
+ */
 const engines = {
-  postgres: [/^(?:postgres|postgis|pg|psql)/, 5432],
-  mysql: [/^(?:mysql|trilogy)/, 3306],
-  mariadb: [/^maria/, 3306],
-  redis: [/^(?:redis|valkey)/, 6379],
-  mongodb: [/^mongo/, 27_017],
-  sqlserver: [/^(?:sqlserver|mssql|sqlsrv)/, 1433],
-  oracle: [/^oracle/, 1521],
-  redshift: [/^redshift/, 5439],
+  postgres: { aliases: /^(?:postgres|postgis|pg|psql)/, port: 5432 },
+  mysql: { aliases: /^(?:mysql|trilogy)/, port: 3306 },
+  mariadb: { aliases: /^maria/, port: 3306 },
+  redis: { aliases: /^(?:redis|valkey)/, port: 6379 },
+  mongodb: { aliases: /^mongo/, port: 27_017 },
+  sqlserver: { aliases: /^(?:sqlserver|mssql|sqlsrv)/, port: 1433 },
+  oracle: { aliases: /^oracle/, port: 1521 },
+  redshift: { aliases: /^redshift/, port: 5439 },
 } as const;
 
 export type Engine = keyof typeof engines;
 export const engineNames = Object.keys(engines) as readonly Engine[];
 
+/**
+ * Returns the engine that a URL scheme or a driver's name suggests, such as `mysql` for `mysql2`.
+ */
 export function engineOf(word: string | undefined): Engine | undefined {
-  return engineNames.find((name) => engines[name][0].test(word?.toLowerCase() ?? ""));
+  if (word === undefined) return undefined;
+  return engineNames.find((name) => engines[name].aliases.test(word.toLowerCase()));
 }
 
+/**
+ * Returns the first engine that has this default port, so 3306 gives `mysql` and never `mariadb`.
+ */
 export function engineAt(port: number | undefined): Engine | undefined {
-  return engineNames.find((name) => engines[name][1] === port);
+  return engineNames.find((name) => engines[name].port === port);
 }
 
 export function portOf(engine: Engine | undefined): number | undefined {
-  return engine && engines[engine][1];
+  return engine && engines[engine].port;
 }
 
 const passwordEnding = /(?:PASSWORD|PASSWD|PASS|PWD)$/;
@@ -34,12 +45,17 @@ export function namesPassword(name: string): boolean {
   return passwordEnding.test(name);
 }
 
-/** Whether the name is worth an offer to rotate it. */
+/**
+ * Returns whether a variable's name suggests a login, so that the console can offer to rotate it.
+ */
 export function mayNameLogin(name: string): boolean {
   return passwordEnding.test(name) || urlEnding.test(name);
 }
 
-/** `DB_` of DB_PASSWORD and DB_URL, and `PG` of PGPASSWORD. */
+/**
+ * Returns the prefix that the variables of one login have in common: `DB_` for DB_PASSWORD or
+ * DB_URL, and `PG` for PGPASSWORD.
+ */
 export function stemOf(name: string): string {
   return name.replace(passwordEnding, "").replace(urlEnding, "");
 }

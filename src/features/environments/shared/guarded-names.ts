@@ -1,6 +1,13 @@
-// The variables that a secret or a project file may not set by itself.
+// Lists the variables that are too dangerous to set without explicit permission.
+//
+// An environment sets a "guarded" variable, such as NODE_OPTIONS, only if the user names it with
+// `run --env` or, for other clients, if the definition allows it. A project file may come from an
+// untrusted repository, so more names are "reserved" there, such as HTTPS_PROXY.
 
-/** With one of these, permission to write a secret would be permission to run code. */
+/**
+ * These variables control which code a program loads. If a secret could set one, permission to
+ * write that secret would be permission to run code.
+ */
 const loader = new RegExp(
   `^(?:${[
     "PATH|HOME|SHELL|ENV|BASH_ENV|BASH_FUNC_.*|SHELLOPTS|BASHOPTS|IFS|PS[0-4]|PROMPT_COMMAND|ZDOTDIR",
@@ -12,10 +19,15 @@ const loader = new RegExp(
   ].join("|")})$`,
 );
 
-/** These configure a tool that holds the user's own credentials, or that runs commands. */
+/**
+ * These variables configure a tool that holds the user's own credentials, or that runs commands.
+ */
 const tool = /^(?:HOLDFAST_.*|XDG_CONFIG_HOME|NPM_CONFIG_.*|AWS_CONFIG_FILE)$/i;
 
-/** With one of these, a file in a repository could send credentials to another server. */
+/**
+ * These variables control where a program connects and which servers it trusts. A project file that
+ * set one could send credentials to another server.
+ */
 const connection = new RegExp(
   `^(?:${[
     "(?:HTTPS?|ALL|GRPC|NO)_PROXY|AWS_(?:ENDPOINT_URL.*|SHARED_CREDENTIALS_FILE)",
@@ -37,7 +49,7 @@ export function isReservedInProject(name: string): boolean {
   return isGuardedInEnvironment(name) || connection.test(name);
 }
 
-/** What a guarded or reserved variable controls. */
+/** Completes the message "NAME controls ..." for a guarded or reserved variable. */
 export function powerOf(name: string): string {
   return loader.test(name) ? "the code that a program loads" : "where a program connects";
 }

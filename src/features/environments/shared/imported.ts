@@ -1,28 +1,32 @@
-// What the import of a .env file wants in an environment, for `changesFor`.
+// Converts a .env file to the wanted variables that `changesFor` takes.
+//
+// After the import, a program gets the same values as it got from the file. Where possible,
+// `URL=pg://${HOST}/shop` is stored as `pg://{{holdfast:./HOST}}/shop`, so that URL follows later
+// changes of HOST. Otherwise the expanded text is stored.
 import type { Dialect } from "../../../base/dotenv-dialects.ts";
-import { parseLinkedDotenv, type LinkedDotenv } from "../../../base/dotenv.ts";
+import { parseLinkedDotenv } from "../../../base/dotenv.ts";
 import { jsonFields } from "../../../base/json-object.ts";
 import { literal, maxDepth } from "../../../contract/references.ts";
 import type { Wanted } from "./changes.ts";
 
 export interface Imported extends Wanted {
-  /** What a program must get. */
+  /** A program must get this value once the references are resolved. */
   readonly expected: string;
 }
 
-/** `${NAME}` becomes a reference. Throws `TextError`. */
+/**
+ * Parses a .env file, and turns each `${NAME}` into a reference where it can. Throws `TextError`.
+ */
 export function importedDotenv(
   text: string,
   dialect: Dialect | undefined,
 ): { readonly wanted: ReadonlyMap<string, Imported>; readonly ignoredLines: readonly number[] } {
   const { variables, links, notes, ignoredLines } = parseLinkedDotenv(text, dialect, maxDepth);
-  const wanted = new Map(Array.from(variables, ([name, value]) => [name, importedText(value)]));
-  for (const [name, parts] of links) {
-    const value = linked(parts, variables);
-    const expected = variables.get(name) ?? "";
-    const names = new Set(parts.flatMap((part) => (typeof part === "string" ? [] : part.name)));
-    const note = `refers to ${[...names].join(", ")}`;
-    if (value !== undefined) wanted.set(name, { value, expected, notes: [note] });
+  const wanted = new Map<string, Imported>();
+  for (const [name, expected] of variables) {
+    const parts = links.get(name);
+    const linked = parts && importWithReferences(parts, expected, variables);
+    wanted.set(name, linked ?? importedText(expected));
   }
   for (const { name, detail } of notes) {
     const each = wanted.get(name);
@@ -31,22 +35,33 @@ export function importedDotenv(
   return { wanted, ignoredLines };
 }
 
-/** What looks like one of our references is text to the file's other readers, and stays so. */
+/**
+ * Imports a value as literal text. Other programs read `{{holdfast:...}}` in a .env file as plain
+ * text, so the import escapes it and does not make it a reference.
+ */
 export function importedText(expected: string): Imported {
   const value = literal(expected);
   const note = "its {{…}} stays text; for a reference, write ${NAME}, or set it after the import";
   return { value, expected, notes: value === expected ? [] : [note] };
 }
 
-/** Undefined if the result would differ: inside a JSON object, what is inserted gets escaped. */
-function linked(
-  parts: NonNullable<ReturnType<LinkedDotenv["links"]["get"]>>,
+/**
+ * Imports a value that consists of text and the names of other variables.
+ *
+ * Returns undefined if references could give a different value than the file does. That can happen
+ * in a JSON object, where Holdfast escapes what it inserts and a .env parser does not.
+ */
+function importWithReferences(
+  parts: readonly (string | { readonly name: string })[],
+  expected: string,
   variables: ReadonlyMap<string, string>,
-): string | undefined {
-  const text = parts
+): Imported | undefined {
+  const value = parts
     .map((part) => (typeof part === "string" ? literal(part) : `{{holdfast:./${part.name}}}`))
     .join("");
-  const inserted = parts.map((part) => (typeof part === "string" ? "" : variables.get(part.name)));
-  const needsEscapes = JSON.stringify(inserted).includes("\\") || text.includes("\\");
-  return needsEscapes && jsonFields(text) !== undefined ? undefined : text;
+  const names = parts.filter((part) => typeof part !== "string").map(({ name }) => name);
+  const inserted = names.map((name) => variables.get(name));
+  const needsEscapes = JSON.stringify(inserted).includes("\\") || value.includes("\\");
+  if (needsEscapes && jsonFields(value) !== undefined) return undefined;
+  return { value, expected, notes: [`refers to ${[...new Set(names)].join(", ")}`] };
 }

@@ -1,4 +1,7 @@
-// The one loader of an environment's secrets, for the command line and the console.
+// Converts a GetEnvironment response to the folders with which the command line and the console
+// work. The generated types make names optional, although the server always sends them. The
+// defaults are applied here, so that other code can rely on each folder's prefix and each secret's
+// name.
 import type {
   EnvironmentSecret,
   GetEnvironmentResponse,
@@ -7,13 +10,13 @@ import type { Folder, FolderSecret } from "./variables.ts";
 
 export interface LoadedFolder extends Folder {
   readonly definitionVersionId?: string | undefined;
-  /** The caller may not see all of its secrets. */
+  /** This is true if the folder has secrets that the caller is not allowed to see. */
   readonly isPartial: boolean;
-  /** The folder on which they may then request access. */
+  /** If some secrets are hidden, the caller can make an access request for this folder. */
   readonly requestablePrefix?: string | undefined;
 }
 
-/** The response of the view `secrets` or `sources`, as the planner and the evaluator take it. */
+/** Returns the folders of a response to a request with the view `secrets` or `sources`. */
 export function foldersIn({ folders }: GetEnvironmentResponse): readonly LoadedFolder[] {
   return folders.map(({ prefix = "", isPartial = false, secrets, ...rest }) => ({
     ...rest,

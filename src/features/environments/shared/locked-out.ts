@@ -1,6 +1,11 @@
-// Who reads an environment now, and may not read a source that is to be added. An environment is
-// served whole or not at all, so that reader would lose all of it.
-// This is the check of 0.6.0, whose servers return no effect.
+// Finds the readers that a new source would lock out of an environment.
+//
+// The server returns an environment whole or not at all. If `shop/prod/` starts to include
+// `shared/`, a role that may not read `shared/` therefore loses all of `shop/prod/`.
+//
+// Current servers report lock-outs in the effect of a dry run. Servers of 0.6.0 return no effect,
+// so the command line falls back on this file, which compares the readers that ListSecretAccess
+// returns. If the comparison is incomplete, the warnings say so.
 import type { GetProposalResponse } from "../../../generated/public-contract.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import {
@@ -9,32 +14,39 @@ import {
   type Definition,
 } from "../../../contract/environment-definition.ts";
 import { foldersIn } from "./load.ts";
-import { hasVariables, isNamedByValue, variablesOf } from "./variables.ts";
+import { hasVariables, isNamedByValue, lastFolder, variablesOf } from "./variables.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 import { unless, type EnvironmentClient, type Subject } from "./read-definitions.ts";
 
-/** Of each added folder. For every one, the server evaluates the policies of all principals. */
-const maxChecked = 50;
+/**
+ * The client checks at most this many secrets of each added folder, because the server evaluates
+ * the policies of all principals for every secret.
+ */
+const maxCheckedSecrets = 50;
 
 interface Readers {
   readonly names: ReadonlySet<string>;
+  /** This is true if some principals or secrets could not be checked. */
   readonly isPartial: boolean;
 }
 
+/** Returns the readers that the definition `wanted` would lock out, and the warnings to print. */
 export async function lockedOutBy(
   subject: Subject,
   wanted: Definition,
 ): Promise<Record<"readers" | "notes", readonly string[]>> {
   const { client, home, definition, folders } = subject;
-  const had = definition ? [...definition.include, ...definition.uses] : [];
-  const added = [...wanted.include, ...wanted.uses].filter((each) => !had.includes(each));
-  const own =
-    folders.at(-1)?.secrets.find(hasVariables)?.name ?? (definition && definitionName(home));
-  if (own === undefined || added.length === 0) return { readers: [], notes: [] };
-  const present = await readersOf(client, own);
-  const [readers, notes] = [new Set<string>(), [] as string[]];
+  const oldSources = definition ? [...definition.include, ...definition.uses] : [];
+  const added = [...wanted.include, ...wanted.uses].filter((each) => !oldSources.includes(each));
+  // The readers of one secret of the environment stand for the readers of the whole environment.
+  const firstSecret = folders.at(-1)?.secrets.find(hasVariables);
+  const sample = firstSecret?.name ?? (definition && definitionName(home));
+  if (sample === undefined || added.length === 0) return { readers: [], notes: [] };
+  const present = await listReaders(client, sample);
+  const readers = new Set<string>();
+  const notes: string[] = [];
   for (const source of added) {
-    const { names, isPartial } = await lacking(subject, present, source);
+    const { names, isPartial } = await findReadersWithoutAccess(subject, present, source);
     for (const name of names) {
       readers.add(name);
       const grant = quotedCommand("access grant", name, "read", source);
@@ -47,34 +59,43 @@ export async function lockedOutBy(
   return { readers: [...readers], notes };
 }
 
-/** The warnings that a proposal's approver would get for making the change directly. */
+/**
+ * Returns the lock-out warnings for a proposal that changes a definition. Only a caller who may
+ * decide on the proposal gets them.
+ */
 export async function lockedOutByProposal(
   client: EnvironmentClient,
   { proposal, review }: GetProposalResponse,
 ): Promise<readonly string[]> {
-  const { folder: home = "", mayDecide = false } = proposal ?? {};
-  const { after } = review.find(({ name }) => name === definitionName(home)) ?? {};
-  const wanted = parseDefinition(home, after?.secretString ?? "");
-  if (!mayDecide || typeof wanted === "string") return [];
+  if (proposal?.folder === undefined || proposal.mayDecide !== true) return [];
+  const home = proposal.folder;
+  const proposedText = review.find(({ name }) => name === definitionName(home))?.after
+    ?.secretString;
+  if (proposedText === undefined) return [];
+  const wanted = parseDefinition(home, proposedText);
+  if (typeof wanted === "string") return [];
   const folders = foldersIn(
     await client.getEnvironment({ name: home, folders: [home], view: "secrets" }),
   );
-  const [definition, variables] = [folders.at(-1)?.definition, variablesOf(folders)];
-  return (await lockedOutBy({ client, home, definition, folders, variables }, wanted)).notes;
+  const definition = folders.at(-1)?.definition;
+  const variables = variablesOf(folders);
+  const { notes } = await lockedOutBy({ client, home, definition, folders, variables }, wanted);
+  return notes;
 }
 
-/** Those of the present readers who may not read some secret of the source. */
-async function lacking(
+/** Returns the present readers who lack access to at least one needed secret of the source. */
+async function findReadersWithoutAccess(
   subject: Subject,
   present: Readers | undefined,
   source: string,
 ): Promise<Readers> {
   const names = new Set<string>();
-  const secrets = present && (await unless(["access_denied"], secretsOf(subject, source)));
-  if (!present || !secrets) return { names, isPartial: true };
-  let isPartial = present.isPartial || secrets.length === 0 || secrets.length > maxChecked;
-  for (const secret of secrets.slice(0, maxChecked)) {
-    const allowed = await readersOf(subject.client, secret);
+  if (present === undefined) return { names, isPartial: true };
+  const secrets = await unless(["access_denied"], listNeededSecrets(subject, source));
+  if (secrets === undefined) return { names, isPartial: true };
+  let isPartial = present.isPartial || secrets.length === 0 || secrets.length > maxCheckedSecrets;
+  for (const secret of secrets.slice(0, maxCheckedSecrets)) {
+    const allowed = await listReaders(subject.client, secret);
     if (allowed === undefined) return { names, isPartial: true };
     isPartial ||= allowed.isPartial;
     for (const name of present.names) if (!allowed.names.has(name)) names.add(name);
@@ -82,29 +103,42 @@ async function lacking(
   return { names, isPartial };
 }
 
-/** Without those that the environment overrides, which a reader does not need. */
-async function secretsOf({ client, home, variables }: Subject, source: string): Promise<string[]> {
+/**
+ * Lists the secrets that a reader needs once the source is added. A reader does not need
+ * `shared/PORT` if the environment has its own PORT. A secret such as `shared/db` is always needed,
+ * because only its value says which variables it sets.
+ */
+async function listNeededSecrets(
+  { client, home, variables }: Subject,
+  source: string,
+): Promise<string[]> {
   if (!source.endsWith("/")) return [source];
   const request = { name: source, folders: [source], view: "secrets" };
-  const { secrets = [], definition } = foldersIn(await client.getEnvironment(request)).at(-1) ?? {};
+  const folders = foldersIn(await client.getEnvironment(request));
+  const { secrets, definition } = lastFolder(folders);
   const isNeeded = (name: string): boolean =>
     isNamedByValue(source, { name }) || variables.get(name.slice(source.length))?.prefix !== home;
   const names = secrets.filter(hasVariables).map(({ name }) => name);
   return [...names.filter(isNeeded), ...(definition?.uses ?? [])];
 }
 
-/** Undefined if the caller may not know. Checks first, because a denied call is audited. */
-async function readersOf(
+/**
+ * Lists the readers of a secret. Returns undefined if the caller may not list them, or if the
+ * listing fails.
+ */
+async function listReaders(
   client: EnvironmentClient,
   secretId: string,
 ): Promise<Readers | undefined> {
+  // Check the permission first, because a denied call is audited and could raise an alarm.
   const checks = [{ action: "holdfast:ListSecretAccess", resource: secretId }];
-  if ((await client.checkPermissions({ checks })).allowed[0] !== true) return undefined;
+  const { allowed } = await client.checkPermissions({ checks });
+  if (allowed[0] !== true) return undefined;
   const readers = { names: new Set<string>(), isPartial: false };
   try {
     const pages = pagesOf((nextToken) => client.listSecretAccess({ secretId, nextToken }));
     for await (const { entries, isPartial = false } of pages) {
-      // A principal that assumes a role reads with the rights of that role, which is listed too.
+      // Skip principals that read only by assuming a role, because the role has its own entry.
       const direct = entries.filter(({ through }) => through.length === 0);
       for (const { principal = "" } of direct) readers.names.add(principal);
       readers.isPartial ||= isPartial;

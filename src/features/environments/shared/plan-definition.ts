@@ -1,4 +1,10 @@
-// Plans a change to the definition of an environment, for the command line and the console.
+// Plans the batches that create, change and delete an environment's definition, for the command
+// line and the console. Nothing here writes to the server. A change of an existing secret expects
+// the version that was loaded, so the batch fails if another writer has replaced that version.
+//
+// Includes are not transitive. If `shop/staging/` includes `shared/`, then a preview that includes
+// staging needs the list `["shared/", "shop/staging/"]`. This file copies staging's list when
+// staging is added, and warns that such copies do not follow later changes.
 import { batchLimits } from "../../../contract/batch-limits.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { folderOf } from "../../../contract/references.ts";
@@ -19,20 +25,25 @@ import {
 import { hasVariables } from "./variables.ts";
 import { someOf } from "../../../base/text.ts";
 
-const missing = ["secret_not_found", "unknown_operation"];
+/** As `expectedVersionId`, the empty string requires that the secret has no current version. */
+const noVersion = "";
+
+const notFoundCodes = ["secret_not_found", "unknown_operation"];
 
 export interface DefinitionPlan {
   readonly changes: readonly Change[];
-  /** What it does that its author may not expect. */
+  /** The remarks describe consequences that the author of the change may not expect. */
   readonly remarks: readonly string[];
+  /** This is true if other environments would lose variables. */
   readonly needsConsent: boolean;
 }
 
+/** Returns the change that stores `wanted`, whether or not the folder has a definition already. */
 export async function definitionChange(subject: Subject, wanted: Definition): Promise<Change> {
   const versions = [{ secretString: definitionText(wanted) }];
   return subject.definition
     ? { ...storedDefinition(subject), action: "update", versions }
-    : firstDefinition(subject.client, subject.home, wanted);
+    : planFirstDefinition(subject.client, subject.home, wanted);
 }
 
 export async function planDefinition(
@@ -40,8 +51,9 @@ export async function planDefinition(
   wanted: Definition,
 ): Promise<DefinitionPlan> {
   const change = await definitionChange(subject, wanted);
-  const losses = await lossesAround(subject);
-  const remarks = [...losses, ...(await copiedIncludes(subject, wanted))];
+  const losses = await warnOfLostVariables(subject);
+  const staleIncludes = await warnOfCopiedIncludes(subject, wanted);
+  const remarks = [...losses, ...staleIncludes];
   return { changes: [change], remarks, needsConsent: losses.length > 0 };
 }
 
@@ -49,7 +61,10 @@ type Deletion =
   | { readonly changes: readonly Change[]; readonly leased: readonly string[] }
   | { readonly code: "access_denied" | "command_failed"; readonly problem: string };
 
-/** The definition and the folder's secrets, in one batch. Leased secrets stay. */
+/**
+ * Plans one batch that deletes the definition and the folder's secrets. Leased secrets are not
+ * deleted, and the result names them.
+ */
 export function planDeletion(subject: Subject): Deletion {
   const { home, folders } = subject;
   const { secrets = [], isPartial = false } = folders.at(-1) ?? {};
@@ -57,42 +72,56 @@ export function planDeletion(subject: Subject): Deletion {
     return { code: "access_denied", problem: `you may not see every secret of ${home}` };
   }
   const live = secrets.filter(({ isDeleted }) => isDeleted !== true);
-  const own = live.filter(({ isLeased }) => isLeased !== true);
-  if (own.length >= batchLimits.changes) {
-    const problem = `${home} has ${own.length} secrets, and one batch can delete ${batchLimits.changes - 1}`;
+  const deletable = live.filter(({ isLeased }) => isLeased !== true);
+  // Deleting the definition takes one of the batch's changes.
+  const maxSecrets = batchLimits.changes - 1;
+  if (deletable.length > maxSecrets) {
+    const problem = `${home} has ${deletable.length} secrets, and one batch can delete ${maxSecrets}`;
     return { code: "command_failed", problem };
   }
-  const changes = [
+  const targets = [
     storedDefinition(subject),
-    ...own.map((each) => ({ name: each.name, expectedVersionId: each.versionId ?? "" })),
-  ].map((each) => ({ ...each, action: "delete" }));
-  return { changes, leased: live.filter(({ isLeased }) => isLeased).map(({ name }) => name) };
+    ...deletable.map(({ name, versionId }) => ({
+      name,
+      expectedVersionId: versionId ?? noVersion,
+    })),
+  ];
+  const changes = targets.map((target) => ({ ...target, action: "delete" }));
+  const leased = live.filter(({ isLeased }) => isLeased).map(({ name }) => name);
+  return { changes, leased };
 }
 
-/** For folders without a definition. Returns a message instead if they cannot get one. */
+/**
+ * Plans definitions for folders that have none. Returns a message instead if the caller may not
+ * write them, or if the region is being upgraded.
+ */
 export async function firstDefinitions(
   client: EnvironmentClient,
   wanted: ReadonlyMap<string, Definition>,
 ): Promise<readonly Change[] | string> {
   const changes: Change[] = [];
   for (const [folder, definition] of wanted) {
-    // Checks first, because a denied call is audited and could raise an alarm.
+    // Check the permissions first, because a denied call is audited and could raise an alarm.
     const checks = ["CreateSecret", "TagResource", "DescribeSecret"].map((action) => ({
       action: `secretsmanager:${action}`,
       resource: definitionName(folder),
     }));
     const { allowed } = await client.checkPermissions({ checks });
     if (allowed.includes(false)) return `You may not write ${folder}.`;
-    changes.push(await firstDefinition(client, folder, definition));
+    changes.push(await planFirstDefinition(client, folder, definition));
   }
-  // During an upgrade, a leader of the earlier release would store them unchecked.
-  const folders = [...wanted.keys()].slice(0, 1);
-  const probe = folders.length > 0 && (await client.getEnvironment({ folders, view: "secrets" }));
-  if (probe && probe.isUpgraded !== true) return "The region is being upgraded.";
-  return changes;
+  const [anyFolder] = wanted.keys();
+  if (anyFolder === undefined) return changes;
+  // During an upgrade, a leader of an earlier release would store the definitions without checking
+  // them, and an unchecked definition has no effect.
+  const { isUpgraded } = await client.getEnvironment({ folders: [anyFolder], view: "secrets" });
+  return isUpgraded === true ? changes : "The region is being upgraded.";
 }
 
-/** Each added folder goes last, after the folders that it includes itself, in their order. */
+/**
+ * Returns the definition `before` with the entries of `added`. Each added folder goes to the end of
+ * `include`, and the folders that it includes itself are placed before it.
+ */
 export async function extended(
   { client, home }: Subject,
   before: Definition,
@@ -100,13 +129,8 @@ export async function extended(
 ): Promise<Definition> {
   const include = new Set(before.include);
   for (const name of added.include) {
-    const inherited = (await includesOf(client, name)).filter((folder) => folder !== home);
-    // A folder that is already in order stays, so that it does not override one that follows it.
-    let previous = -1;
-    for (const folder of inherited) {
-      if ([...include].indexOf(folder) < previous) include.delete(folder);
-      previous = [...include.add(folder)].indexOf(folder);
-    }
+    const inherited = (await readIncludes(client, name)).filter((folder) => folder !== home);
+    addInOrder(include, inherited);
     include.delete(name);
     include.add(name);
   }
@@ -118,19 +142,39 @@ export async function extended(
   };
 }
 
-/** For a folder without a definition. It replaces one that is deleted, or was never checked. */
-async function firstDefinition(
+/**
+ * Adds `folders` to `include` so that they occur in the given order. A folder that is already
+ * listed moves to the end only if it is out of order, because moving it makes it override other
+ * folders. For example, adding `a/, b/` to `a/, x/` gives `a/, x/, b/`, where `x/` still overrides
+ * `a/`.
+ */
+function addInOrder(include: Set<string>, folders: readonly string[]): void {
+  const positionOf = (folder: string): number => [...include].indexOf(folder);
+  let previousPosition = -1;
+  for (const folder of folders) {
+    if (positionOf(folder) < previousPosition) include.delete(folder);
+    include.add(folder);
+    previousPosition = positionOf(folder);
+  }
+}
+
+/**
+ * Plans the definition of a folder that has none in effect. The definition's secret may still
+ * exist, if it is scheduled for deletion or the server never checked its value. The change then
+ * updates that secret.
+ */
+async function planFirstDefinition(
   client: EnvironmentClient,
   folder: string,
   definition: Definition,
 ): Promise<Change> {
   const name = definitionName(folder);
   const versions = [{ secretString: definitionText(definition) }];
-  const old = await unless(missing, client.describeSecret({ secretId: name }));
+  const old = await unless(notFoundCodes, client.describeSecret({ secretId: name }));
   if (old?.tags?.some(({ key }) => key === definitionTag) !== true) {
     return { name, action: "create", versions, tags: [{ key: definitionTag, value: "true" }] };
   }
-  const expectedVersionId = labelsOf(old.versionIdsToStages).get("AWSCURRENT") ?? "";
+  const expectedVersionId = labelsOf(old.versionIdsToStages).get("AWSCURRENT") ?? noVersion;
   const restore = old.deletedDate !== undefined;
   return { name, action: "update", versions, expectedVersionId, restore };
 }
@@ -139,14 +183,18 @@ function storedDefinition({ home, folders }: Subject): Pick<Change, "name" | "ex
   return { name: definitionName(home), expectedVersionId: folders.at(-1)?.definitionVersionId };
 }
 
-/** Empty for a folder without a definition. */
-async function includesOf(client: EnvironmentClient, name: string): Promise<readonly string[]> {
-  const source = await unless(missing, client.getEnvironment({ name, view: "secrets" }));
+/** Returns the folders that the folder `name` includes, or none if it has no definition. */
+async function readIncludes(client: EnvironmentClient, name: string): Promise<readonly string[]> {
+  const source = await unless(notFoundCodes, client.getEnvironment({ name, view: "secrets" }));
   return source?.folders.at(-1)?.definition?.include ?? [];
 }
 
-/** A first definition takes the folder's secrets out of the environments around it. */
-async function lossesAround({
+/**
+ * Warns if a folder's first definition takes variables away from other environments. The secrets of
+ * `shop/prod/worker/` belong to `shop/prod/` only until that subfolder gets its own definition.
+ * Then `shop/prod/` loses them, and so does every environment that includes `shop/prod/`.
+ */
+async function warnOfLostVariables({
   client,
   home,
   definition,
@@ -155,29 +203,38 @@ async function lossesAround({
   const own = folders.at(-1)?.secrets.filter(hasVariables) ?? [];
   if (definition !== undefined || own.length === 0) return [];
   const losers: string[] = [];
-  for (
-    let outer = folderOf(home.slice(0, -1));
-    outer !== "";
-    outer = folderOf(outer.slice(0, -1))
-  ) {
-    losers.push(...(await foldersWith(client, { source: outer })));
-    if (!(await foldersWith(client, { prefix: outer })).includes(outer)) continue;
-    losers.unshift(outer);
-    break;
+  for (let outer = parentFolder(home); outer !== ""; outer = parentFolder(outer)) {
+    const includers = await foldersWith(client, { source: outer });
+    losers.push(...includers);
+    const environments = await foldersWith(client, { prefix: outer });
+    if (environments.includes(outer)) {
+      // The secrets belong only to the nearest enclosing environment, so the search ends here.
+      losers.unshift(outer);
+      break;
+    }
   }
   if (losers.length === 0) return [];
   return [`This takes ${someOf(own.map(({ name }) => name))} out of ${someOf(losers)}.`];
 }
 
-/** Including an environment copies its list, and the copy does not follow later changes. */
-async function copiedIncludes(
+/** Returns `shop/` for `shop/prod/`, and the empty string for a top-level folder. */
+function parentFolder(folder: string): string {
+  return folderOf(folder.slice(0, -1));
+}
+
+/**
+ * Warns of two things that a change of `include` does not do. Removing an environment from the list
+ * does not remove the folders that were added along with it. Also, the environments that include
+ * this one keep their copies of its old list.
+ */
+async function warnOfCopiedIncludes(
   { client, home, definition }: Subject,
   { include }: Definition,
 ): Promise<readonly string[]> {
   if (definition === undefined || definition.include.join() === include.join()) return [];
   const notes: string[] = [];
   for (const removed of definition.include.filter((each) => !include.includes(each))) {
-    const copied = (await unless(["access_denied"], includesOf(client, removed))) ?? [];
+    const copied = (await unless(["access_denied"], readIncludes(client, removed))) ?? [];
     for (const left of copied.filter((each) => include.includes(each))) {
       const remedy = quotedCommand("env update", home, { removeInclude: left });
       notes.push(

@@ -1,4 +1,9 @@
-// What a promotion wants in the destination, for `changesFor`.
+// Prepares a variable for promotion, which copies it from one environment to another.
+//
+// The promoted value must not refer back to the environment that it came from. In a promotion from
+// `shop/dev/` to `shop/prod/`, a reference to `shop/dev/DB_PASSWORD` becomes `./DB_PASSWORD`, so
+// that production uses its own password. If a reference cannot be rewritten, the variable is
+// rejected.
 import { addressIn } from "../../../contract/connection-text.ts";
 import { looksLikeSetting } from "../../../contract/obvious-settings.ts";
 import { autoMark } from "../../../contract/sensitive.ts";
@@ -6,35 +11,50 @@ import type { Wanted } from "./changes.ts";
 import { referencesInto, withRelativeReferences } from "./links.ts";
 import { isSetting, type Variable } from "./variables.ts";
 
-/** For a variable of the environment whose last folder is `from`. */
+const maxShownLength = 80;
+
+/**
+ * Returns what `changesFor` should store in the destination, or why the variable cannot be
+ * promoted. `from` is the folder of the environment that has the variable now.
+ */
 export function promoted(variable: Variable, from: string): Wanted | { readonly reason: string } {
   const { value, secret, prefix, key } = variable;
   if (value === undefined) return { reason: "its value cannot be read" };
   if (secret.isRotated === true) {
     return { reason: `it comes from ${secret.name}, which is rotated; a copy would soon be dead` };
   }
-  // A mark that was made for a placeholder would leave the destination's real value unguarded.
-  const isMarkedByHand =
+  // A manual mark as a setting is not promoted. The marked value may be a placeholder, and the
+  // destination would go on showing the value after it is replaced with a real credential.
+  const isMarkedManually =
     secret.mark !== undefined && secret.mark !== autoMark && isSetting(variable);
-  const isObvious = typeof value === "string" && looksLikeSetting(variable.name, value);
-  const unmarked = isMarkedByHand && !isObvious ? ["its mark as a setting is not promoted"] : [];
-  if (typeof value !== "string") return { like: variable, value, notes: unmarked };
+  const isObviousSetting = typeof value === "string" && looksLikeSetting(variable.name, value);
+  const notes: string[] = [];
+  if (isMarkedManually && !isObviousSetting) notes.push("its mark as a setting is not promoted");
+  if (typeof value !== "string") return { like: variable, value, notes };
+
   const relative = prefix === from ? withRelativeReferences(value, from) : value;
-  const [left] = referencesInto(relative, from);
-  if (left !== undefined) {
-    return { reason: `it would still refer to ${left}; write that as {{holdfast:./NAME}}` };
+  const [remaining] = referencesInto(relative, from);
+  if (remaining !== undefined) {
+    return { reason: `it would still refer to ${remaining}; write that as {{holdfast:./NAME}}` };
   }
-  const notes = referencesInto(value, from).map(
-    (name) => `its reference to ${name} becomes ./${name.slice(from.length)}`,
-  );
-  const { host = "x" } = addressIn(relative.replaceAll(/\{\{.*?\}\}/g, "x")) ?? {};
-  if (relative.includes("holdfast:./") && !/^x(?::|$)/.test(host)) {
+  // The plan shows a setting's value, because a host or a mode is often wrong for the destination.
+  if (key === undefined && isObviousSetting && isSetting(variable)) {
+    notes.push(`= ${relative.slice(0, maxShownLength)}`);
+  }
+  for (const name of referencesInto(value, from)) {
+    notes.push(`its reference to ${name} becomes ./${name.slice(from.length)}`);
+  }
+  if (hasLiteralHost(relative) && relative.includes("holdfast:./")) {
     notes.push(
       "it keeps the source's host and database, with the destination's values for its references",
     );
   }
-  // A host or a mode of the source is often wrong in the destination.
-  const shown =
-    key === undefined && isObvious && isSetting(variable) ? [`= ${relative.slice(0, 80)}`] : [];
-  return { like: variable, value: relative, notes: [...unmarked, ...shown, ...notes] };
+  return { like: variable, value: relative, notes };
+}
+
+/** Returns whether the value is a connection URL whose host is written out and not a reference. */
+function hasLiteralHost(value: string): boolean {
+  // Replace each reference with `x`, so that the value can be parsed as a URL.
+  const address = addressIn(value.replaceAll(/\{\{.*?\}\}/g, "x"));
+  return address !== undefined && !/^x(?::|$)/.test(address.host);
 }

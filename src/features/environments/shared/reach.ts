@@ -1,22 +1,32 @@
-// The rule for the environments that a change reaches: those that have, include or use the secret.
+// Finds the environments that a change of some secrets can affect.
+//
+// A change reaches each folder that contains a changed secret, and each environment that uses one.
+// It also reaches the environments that include any of those. For example, if `shared/` uses
+// `keys/MAIL` and `shop/prod/` includes `shared/`, then a change of `keys/MAIL` reaches both. The
+// search ends there, because includes are not transitive.
 import type { Definition } from "../../../contract/environment-definition.ts";
 
 /**
- * `dependentsOf` returns the environments that include or use one of the sources. The result also
- * has folders without a definition.
+ * Returns the folders that a change of the secrets `names` reaches, with or without a definition.
+ * `dependentsOf` must return the environments that include or use any of the given sources.
  */
 export async function reachedFolders(
   names: readonly string[],
   dependentsOf: (sources: ReadonlySet<string>) => Promise<readonly string[]>,
 ): Promise<ReadonlySet<string>> {
-  const around = names.flatMap((name) =>
-    Array.from(name.matchAll(/\//g), ({ index }) => name.slice(0, index + 1)),
-  );
-  const direct = new Set([...around, ...(await dependentsOf(new Set(names)))]);
-  return new Set([...direct, ...(await dependentsOf(direct))]);
+  const containing = names.flatMap(enclosingFolders);
+  const using = await dependentsOf(new Set(names));
+  const direct = new Set([...containing, ...using]);
+  const including = await dependentsOf(direct);
+  return new Set([...direct, ...including]);
 }
 
-/** Applies the rule to definitions that the caller has already read, keyed by folder. */
+/** Returns `shop/` and `shop/prod/` for the secret `shop/prod/PORT`. */
+function enclosingFolders(name: string): string[] {
+  return Array.from(name.matchAll(/\//g), ({ index }) => name.slice(0, index + 1));
+}
+
+/** Returns the environments in `definitions`, a map by folder, that a change of `names` reaches. */
 export async function reachedAmong(
   definitions: ReadonlyMap<string, Definition>,
   names: readonly string[],

@@ -10,21 +10,22 @@ export type EnvironmentClient = Pick<
   "checkPermissions" | "describeSecret" | "getEnvironment" | "listEnvironments" | "listSecretAccess"
 >;
 
+/** Describes one change of a ChangeSecrets request. */
 export type Change = NonNullable<
   NonNullable<Parameters<OperationMethods["changeSecrets"]>[0]>["changes"]
 >[number];
 
-/** A folder whose definition is to change, as it was loaded. */
+/** Holds the loaded state of the folder `home`, whose definition is about to change. */
 export interface Subject {
   readonly client: EnvironmentClient;
   readonly home: string;
   readonly definition: Definition | undefined;
-  /** The last is `home`. */
+  /** The included folders come first, and `home` is last. */
   readonly folders: readonly LoadedFolder[];
   readonly variables: ReadonlyMap<string, Variable>;
 }
 
-/** Undefined if the call fails with one of the codes. */
+/** Returns the result of a call, or undefined if the call fails with one of the error codes. */
 export function unless<Result>(
   codes: readonly unknown[],
   call: Promise<Result>,
@@ -37,10 +38,17 @@ export function unless<Result>(
 
 export const emptyDefinition: Definition = { include: [], uses: [], allow: [] };
 
-/** Those that the caller may describe, by folder. */
+interface DefinitionFilter {
+  /** Selects the environments whose folders start with this prefix. */
+  readonly prefix?: string | undefined;
+  /** Selects the environments that include this folder or use this secret. */
+  readonly source?: string;
+}
+
+/** Returns the matching definitions that the caller may describe, by folder. */
 export async function definitionsOf(
   client: Pick<EnvironmentClient, "listEnvironments">,
-  filter: { readonly prefix?: string | undefined; readonly source?: string },
+  filter: DefinitionFilter,
 ): Promise<Map<string, Definition>> {
   const found = new Map<string, Definition>();
   const pages = pagesOf((nextToken) => client.listEnvironments({ ...filter, nextToken }));
@@ -52,10 +60,11 @@ export async function definitionsOf(
   return found;
 }
 
-/** Empty if the caller may not list. */
+/** Returns the folders of the matching environments, or none if the caller may not list them. */
 export async function foldersWith(
   client: EnvironmentClient,
-  filter: Parameters<typeof definitionsOf>[1],
+  filter: DefinitionFilter,
 ): Promise<string[]> {
-  return [...((await unless(["access_denied"], definitionsOf(client, filter)))?.keys() ?? [])];
+  const definitions = await unless(["access_denied"], definitionsOf(client, filter));
+  return definitions === undefined ? [] : [...definitions.keys()];
 }

@@ -1,12 +1,15 @@
-// The usual names of environments, in the order in which a change passes through them.
+// Recognizes the usual names of environments, and sorts them in the order in which a change passes
+// through them. An unrecognized name comes after development: `dev`, `qa`, `staging`, `prod`.
 
 export const usualEnvironments = ["dev", "staging", "prod"];
 
-/** Any other name comes before the last two. */
-const stages = [/^(?:dev|development|local)$/, /^(?!stag|prod)/, /^stag/, /^prod/];
+const stages = { development: 0, other: 1, staging: 2, production: 3 };
 
 function stageOf(name: string): number {
-  return stages.findIndex((stage) => stage.test(name));
+  if (["dev", "development", "local"].includes(name)) return stages.development;
+  if (name.startsWith("stag")) return stages.staging;
+  if (name.startsWith("prod")) return stages.production;
+  return stages.other;
 }
 
 export function byStage(one: string, other: string): number {
@@ -14,14 +17,17 @@ export function byStage(one: string, other: string): number {
 }
 
 export function isDevelopment(name: string): boolean {
-  return stageOf(name) === 0;
+  return stageOf(name) === stages.development;
 }
 
 export function isUsualEnvironment(name: string): boolean {
-  return stageOf(name) !== 1;
+  return stageOf(name) !== stages.other;
 }
 
-/** The `offline` of an application's environment of this name, when it is set up. */
+/**
+ * Returns how long a new environment allows offline copies. Only development allows them by
+ * default.
+ */
 export function defaultOffline(name: string): string | undefined {
   return isDevelopment(name) ? "7d" : undefined;
 }
