@@ -1,13 +1,14 @@
 // How offboarding turns the regions' responses into rows and gaps, and what closes them.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import { acceptanceLimits } from "../../../src/contract/limits.ts";
 import { parseAcceptances } from "../../../src/features/incidents/shared/acceptance-file.ts";
 import { listOf } from "../../../src/features/incidents/shared/checklist.ts";
 import {
   offboard,
   type OffboardOptions,
 } from "../../../src/features/incidents/shared/offboarding.ts";
-import { ScriptedRegions, summarize, unreachable } from "./scripted-regions.ts";
+import { ScriptedRegions, summarize, unreachable, withoutPauses } from "./scripted-regions.ts";
 
 const name = "app/KEY";
 const ended = { regions: ["us", "eu"], isKnown: true, hasAllRotations: true, isAcknowledged: true };
@@ -75,6 +76,29 @@ describe("the report of an offboarding", () => {
     regions.us.Offboard = { ...ended, remaining: [{ name: "user/ci", givesAccess: true }] };
     assert.match((await report()).checklist.heading, /may not have ended/);
     assert.match(await gaps(), /still have access as user\/ci/);
+  });
+
+  describe("with a region that has not received the revocations", () => {
+    const pending = { ...ended, isPending: true };
+
+    it("waits for them to arrive", async () => {
+      const responses = [pending, pending];
+      regions.eu.Offboard = () => responses.shift() ?? ended;
+      assert.equal((await withoutPauses(report)).isSettled, true);
+      assert.deepEqual(regions.sent("Offboard", "withoutSource"), []);
+    });
+
+    it("makes the region revoke the access itself if they never arrive", async () => {
+      regions.eu.Offboard = ({ withoutSource = false }) => (withoutSource ? ended : pending);
+      assert.equal((await withoutPauses(report)).isSettled, true);
+    });
+
+    it("does not say that access has ended if that fails too", async () => {
+      regions.eu.Offboard = pending;
+      const result = await withoutPauses(report);
+      assert.match(result.checklist.heading, /may not have ended/);
+      assert.match(result.gaps, /eu: They still have access/);
+    });
   });
 
   describe("keeps a row in use", () => {
@@ -299,6 +323,24 @@ describe("the report of an offboarding", () => {
       assert.deepEqual(await rotated(), [name]);
     });
 
+    it("twice for the current login of alternating users", async () => {
+      see({ ...rotating, hasAlternatingUsers: true });
+      assert.deepEqual(await withoutPauses(rotated), [name, name]);
+    });
+
+    it("once for the previous login of alternating users", async () => {
+      see({ ...rotating, hasAlternatingUsers: true, state: "previous" });
+      assert.equal((await withoutPauses(() => report({ rotate: true }))).gaps, "");
+      assert.deepEqual(regions.sent("RotateSecret", "secretId"), [name]);
+    });
+
+    it("once, with a gap, if the first of two does not finish", async () => {
+      see({ ...rotating, hasAlternatingUsers: true, state: "pending" });
+      const result = await withoutPauses(() => report({ rotate: true }));
+      assert.match(result.gaps, /needs a second rotation/);
+      assert.deepEqual(regions.sent("RotateSecret", "secretId"), [name]);
+    });
+
     it("for a replaced login that a rotation can retire", async () => {
       see({ ...rotating, state: "replaced", evidence: { isRetirable: true } });
       assert.deepEqual(await rotated(), [name]);
@@ -332,5 +374,23 @@ describe("the report of an offboarding", () => {
       regions.us.CheckRotation = { findings: [{ verdict: "fails" }] };
       assert.deepEqual(await rotated(), []);
     });
+  });
+});
+
+describe("a file of acceptances", () => {
+  it("is rejected if a line is too long", () => {
+    const longest = "a".repeat(acceptanceLimits.lineLength);
+    assert.deepEqual(parseAcceptances(longest), [longest]);
+    assert.throws(() => parseAcceptances(`${longest}a`), /Line 1 is not one/);
+  });
+
+  it("is rejected if a line has two words", () => {
+    assert.throws(() => parseAcceptances("# Revoked\napp/KEY@v1 not yet"), /Line 2 is not one/);
+  });
+
+  it("is rejected if it has too many acceptances", () => {
+    const full = "a\n".repeat(acceptanceLimits.lines);
+    assert.deepEqual(parseAcceptances(full), ["a"]);
+    assert.throws(() => parseAcceptances(`${full}b`), /more than 10,000/);
   });
 });

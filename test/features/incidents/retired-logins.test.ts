@@ -101,6 +101,22 @@ describe("a database password that a leaver has seen", () => {
     await assertOpen(/second of two consecutive rotations/);
   });
 
+  it("can be retired by a further rotation while it is the previous user's", async () => {
+    await secret.rotate(login(otherKey, { username: "app_clone" }), "postgres-alternating-users");
+    assert.equal((await secret.evidence(seen)).isRetirable, true);
+  });
+
+  it("cannot be retired by a further rotation once the secret has another user", async () => {
+    await secret.put(login(seenKey, { username: "web" }));
+    await secret.rotate(login(otherKey, { username: "web" }));
+    assert.equal((await secret.evidence(seen)).isRetirable, false);
+  });
+
+  it("cannot be retired by a further run of a function that changes no database", async () => {
+    await secret.rotate(second, "random-value");
+    assert.equal((await secret.evidence(seen)).isRetirable, false);
+  });
+
   describe("and that a rotation has retired", () => {
     beforeEach(() => secret.rotate(second));
 

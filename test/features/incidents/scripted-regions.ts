@@ -47,6 +47,17 @@ export class ScriptedRegions {
   }
 }
 
+/** Runs `work` with timers that fire immediately, so that its retries do not wait. */
+export async function withoutPauses<Result>(work: () => Promise<Result>): Promise<Result> {
+  const original = globalThis.setTimeout;
+  Object.assign(globalThis, { setTimeout: (callback: () => void) => setImmediate(callback) });
+  try {
+    return await work();
+  } finally {
+    globalThis.setTimeout = original;
+  }
+}
+
 export function summarize({ checklist, verdict: { gaps, findings } }: Report) {
   assert.ok(checklist);
   return {

@@ -11,6 +11,7 @@ import { startRecordingStolenValues } from "../../../src/features/incidents/reco
 import { callOn } from "../../core/services/access/known-user.ts";
 import { token } from "../../core/services/service-node.ts";
 import { SetTimers } from "../../support/set-timers.ts";
+import { from, ProtectedFleet, to } from "../replication/protected-fleet.ts";
 import { login, otherKey, secretId, seenKey, SeenSecret } from "./seen-secret.ts";
 
 describe("a secret's row after a theft", () => {
@@ -65,6 +66,20 @@ describe("a secret's row after a theft", () => {
     await secret.create(seenKey, { name: "app/COPY" });
     await secret.client.deleteSecret({ secretId: "app/COPY" });
     assert.equal(await row("app/COPY"), "replaced: deleted");
+  });
+
+  it("is marked as a replica's once another region is the primary", async () => {
+    const regions = await ProtectedFleet.open();
+    secret = new SeenSecret(regions.fleet);
+    await secret.create(seenKey);
+    await regions.protect();
+    await steal();
+    const isReplica = async () =>
+      (await secret.client.listExposures({ withRows: true })).checklist?.rows[0]?.isReplica;
+    assert.equal(await isReplica(), false);
+    await regions.fleet.failOver(to, { from });
+    await regions.settle();
+    assert.equal(await isReplica(), true);
   });
 
   it("stays open after a new value, even before the stolen one is recorded", async () => {

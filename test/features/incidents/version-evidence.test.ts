@@ -189,6 +189,13 @@ describe("FindCopies", () => {
     assert.deepEqual((await search()).undecryptable, ["app/LOCKED"]);
   });
 
+  it("hides the name of an undecryptable secret from a caller who may not see it", async () => {
+    await secret.client.deleteSecret({ secretId, forceDeleteWithoutRecovery: true });
+    await createUnderDisabledKey("app/LOCKED");
+    const { undecryptable, isPartial } = await search(await secret.userWithout("*"));
+    assert.deepEqual({ undecryptable, isPartial }, { undecryptable: [], isPartial: true });
+  });
+
   it("rejects digests under another key", async () => {
     request.digestKey = "another";
     await assert.rejects(search(), { code: "region_identities_differ" });

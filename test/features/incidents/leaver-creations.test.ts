@@ -1,0 +1,79 @@
+// What a leaver created stays on the checklist, unless a look-up shows that it is gone.
+import assert from "node:assert/strict";
+import { beforeEach, describe, it } from "mocha";
+import { offboard } from "../../../src/features/incidents/shared/offboarding.ts";
+import { ScriptedRegions, summarize, unreachable } from "./scripted-regions.ts";
+
+const ended = { regions: ["us"], isKnown: true, hasAllRotations: true };
+const rotating = { state: "unknown", primaryRegion: "us", hasRotation: true };
+
+describe("the checklist of what a leaver created", () => {
+  let regions: ScriptedRegions;
+
+  beforeEach(() => {
+    regions = new ScriptedRegions();
+    regions.us.Offboard = ended;
+    regions.us.CompareVersions = { versions: [rotating] };
+  });
+
+  async function rowsAfter(operation: string, target: string, id?: string): Promise<string[]> {
+    regions.us.SummarizeAudit = { activities: [{ operation, target, id }] };
+    return Object.keys(summarize(await offboard(regions.inquiry(), "user/ann", {})).states);
+  }
+
+  it("has a token until it is deleted", async () => {
+    regions.us.ListCredentials = { credentials: [{ id: "t1" }] };
+    assert.deepEqual(await rowsAfter("CreateToken", "user/ci", "t1"), ["t1 of user/ci"]);
+    regions.us.ListCredentials = { credentials: [{ id: "t2" }] };
+    assert.deepEqual(await rowsAfter("CreateToken", "user/ci", "t1"), []);
+  });
+
+  it("has a token whose look-up fails, unless its principal is gone", async () => {
+    regions.us.ListCredentials = unreachable;
+    assert.deepEqual(await rowsAfter("CreateToken", "user/ci", "t1"), ["t1 of user/ci"]);
+    regions.us.ListCredentials = Object.assign(new Error("Gone."), { code: "entity_not_found" });
+    assert.deepEqual(await rowsAfter("CreateToken", "user/ci", "t1"), []);
+  });
+
+  it("has a binding until it is removed", async () => {
+    regions.us.ListIdentityProviders = { providers: [{ identities: [{ identityId: "b1" }] }] };
+    assert.deepEqual(await rowsAfter("BindIdentity", "role/ci", "b1"), ["b1 of role/ci"]);
+    regions.us.ListIdentityProviders = { providers: [] };
+    assert.deepEqual(await rowsAfter("BindIdentity", "role/ci", "b1"), []);
+  });
+
+  it("has a binding that may be on a later page", async () => {
+    regions.us.ListIdentityProviders = { nextToken: "more" };
+    assert.deepEqual(await rowsAfter("BindIdentity", "role/ci", "b1"), ["b1 of role/ci"]);
+  });
+
+  it("has a rotation function until it is deleted", async () => {
+    regions.us.ListRotationFunctions = { functions: [{ name: "renew" }] };
+    assert.deepEqual(await rowsAfter("RegisterRotationFunction", "renew"), ["renew"]);
+    regions.us.ListRotationFunctions = { functions: [] };
+    assert.deepEqual(await rowsAfter("RegisterRotationFunction", "renew"), []);
+  });
+
+  it("has a rotation unless a complete list of theirs omits it", async () => {
+    regions.us.Offboard = { ...ended, hasAllRotations: false };
+    assert.deepEqual(await rowsAfter("RotateSecret", "app/DB"), ["app/DB"]);
+    regions.us.Offboard = ended;
+    assert.deepEqual(await rowsAfter("RotateSecret", "app/DB"), []);
+  });
+
+  it("has the rotation of a secret that is scheduled for deletion", async () => {
+    regions.us.CompareVersions = { versions: [{ ...rotating, isDeleted: true }] };
+    assert.deepEqual(await rowsAfter("RotateSecret", "app/DB"), ["app/DB"]);
+  });
+
+  it("has a rotation whose look-up fails", async () => {
+    regions.us.CompareVersions = unreachable;
+    assert.deepEqual(await rowsAfter("RotateSecret", "app/DB"), ["app/DB"]);
+  });
+
+  it("has a leased secret until someone takes it over", async () => {
+    assert.deepEqual(await rowsAfter("CreateLeasedSecret", "app/DB"), ["app/DB"]);
+    regions.us.Offboard = { ...ended, leasedByOthers: ["app/DB"] };
+    assert.deepEqual(await rowsAfter("CreateLeasedSecret", "app/DB"), []);
+  });
+});
