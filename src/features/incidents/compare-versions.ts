@@ -1,5 +1,12 @@
-// CompareVersions and FindCopies: whether what a person saw is still in use, in its own secret and
-// in any other. The first returns keyed digests of what was seen, and the second looks for them.
+// CompareVersions and FindCopies tell a client whether a value that a leaver saw is still in use.
+// Neither returns a value.
+//
+// CompareVersions compares a version with what its own secret holds now. It also returns a keyed
+// digest of each part of the version, such as the password in `shop/dev/DB_URL`. The client passes
+// those digests to FindCopies, which may find the same password in `jobs/prod/db`.
+//
+// A digest would let a caller confirm a guess, so both operations compute digests only for values
+// that the caller may read. A response always says if something was left out.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { referencesIn } from "../environments/api.ts";
 import type { VersionState } from "../../contract/audit-activity.ts";
@@ -16,7 +23,12 @@ import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { trustedSessionKey } from "../../core/services/authorization/session-key.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import { currentValues } from "../../core/services/exposure/current-values.ts";
-import { mayRead, valueOf, type StoredPart } from "../../core/services/exposure/stored-parts.ts";
+import {
+  mayRead,
+  valueOf,
+  type OpenedValue,
+  type StoredPart,
+} from "../../core/services/exposure/stored-parts.ts";
 import { versionState } from "../../core/services/exposure/version-state.ts";
 import { needsTwoRotations, otherLoginParts } from "../../core/services/exposure/earlier-logins.ts";
 import { mayDescribe, nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
@@ -29,15 +41,17 @@ import { EvidenceReader } from "./version-evidence.ts";
 import { environmentAround } from "../proposals/api.ts";
 
 type Compared = NonNullable<ResponseOf<"CompareVersions">["versions"]>[number];
+type Copy = NonNullable<ResponseOf<"FindCopies">["copies"]>[number];
+type Digester = ReturnType<typeof openDigester>;
 
-/** Regions that share identities have one key, so a copy in another region is found too. */
-function digesterOf({ keys, group, identity }: ServiceDeps) {
+/** Regions that share identities use the same key, so each can search for another's digests. */
+function openDigester({ keys, group, identity }: ServiceDeps) {
   const shared = trustedSessionKey(recordsIn(group.view));
   const digester = requireKeyring(keys).partDigester(shared);
   return Object.assign(digester, { keyId: shared?.id ?? identity.region });
 }
 
-function summaryOf(deps: ServiceDeps, secret: SecretRecord) {
+function summarizeSecret(deps: ServiceDeps, secret: SecretRecord) {
   const current = secret.rotation && valueOf(deps, secret, secret.labels.get(currentLabel));
   return {
     primaryRegion: homeRegionOf(secret),
@@ -50,27 +64,32 @@ function summaryOf(deps: ServiceDeps, secret: SecretRecord) {
 
 export const compareVersions: Handler<"CompareVersions"> = async (call, request) => {
   const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
-  using digester = digesterOf(call.deps);
+  using digester = openDigester(call.deps);
   const versions: Compared[] = [];
   const reader = request.withEvidence ? new EvidenceReader(call) : undefined;
   for (const { name, versionId, seenDate = 0 } of request.versions ?? []) {
     if (slices.isOver()) await slices.rest();
     const { secret, resource } = resourceNamed(call.deps, name);
     const isGone = secret?.versions.has(versionId) !== true && !parseLeaseVersion(versionId);
-    const isAllowed = mayDescribe(call, resource);
-    const evidence = isAllowed && reader && { evidence: await reader.of(name, versionId, secret) };
-    if (!isAllowed) versions.push({ state: "denied" });
-    else if (secret === undefined) versions.push({ state: "absent", isGone, ...evidence });
-    else {
-      const state = stateOfSeen(call, secret, { versionId, seenDate });
-      versions.push({
-        // An earlier command line takes a state that it does not know for clear.
-        ...(state === "unverified" ? { state: "unknown", isUnverified: true } : { state }),
-        ...summaryOf(call.deps, secret),
-        ...evidence,
-        ...(isGone ? { isGone } : contentOf(call, secret, { versionId, seenDate, digester })),
-      });
+    if (!mayDescribe(call, resource)) {
+      versions.push({ state: "denied" });
+      continue;
     }
+    const evidence = reader && { evidence: await reader.read(name, versionId, secret) };
+    if (secret === undefined) {
+      versions.push({ state: "absent", isGone, ...evidence });
+      continue;
+    }
+    const seen = { versionId, seenDate };
+    const state = compareSeenVersion(call, secret, seen);
+    versions.push({
+      // Earlier clients treat a state that they do not recognize as safe, so "unverified" is sent
+      // as "unknown" with a flag.
+      ...(state === "unverified" ? { state: "unknown", isUnverified: true } : { state }),
+      ...summarizeSecret(call.deps, secret),
+      ...evidence,
+      ...(isGone ? { isGone } : describeContent(call, secret, seen, digester)),
+    });
   }
   return { versions, digestKey: digester.keyId };
 };
@@ -80,85 +99,117 @@ interface Seen {
   readonly seenDate: number;
 }
 
-/** A version that was lost probably had much in common with the one before it. */
-function stateOfSeen(call: OperationCall, secret: SecretRecord, seen: Seen): VersionState {
+/**
+ * Returns whether the secret still holds what was in the seen version.
+ *
+ * A failover or a restore may have lost that version. It probably had much in common with the
+ * version before it, so that one is compared instead. If the earlier version is still in use, the
+ * result is "unknown".
+ */
+function compareSeenVersion(call: OperationCall, secret: SecretRecord, seen: Seen): VersionState {
   const { versionId, seenDate } = seen;
-  const stateOf = (id: string): VersionState => {
+  const compare = (id: string): VersionState => {
+    // Reporting shared runs of text would let a caller who may not read guess a value piecemeal.
     const isReadable = mayRead(call, secret, id) && mayRead(call, secret);
     return versionState(call.deps, secret, id, isReadable ? "parts and runs" : "parts");
   };
-  if (secret.versions.has(versionId)) return stateOf(versionId);
+  if (secret.versions.has(versionId)) return compare(versionId);
   const [before] = [...secret.versions].findLast(([, each]) => each.createdAt <= seenDate) ?? [];
-  const state = before === undefined ? "replaced" : stateOf(before);
+  const state = before === undefined ? "replaced" : compare(before);
   return state === "replaced" || state === "plain" ? state : "unknown";
 }
 
-function contentOf(
+/** Returns the digests and references of a version, if the caller may read it. */
+function describeContent(
   call: OperationCall,
   secret: SecretRecord,
-  { versionId, seenDate, digester }: Seen & { readonly digester: ReturnType<typeof digesterOf> },
+  { versionId, seenDate }: Seen,
+  digester: Digester,
 ): Compared {
   if (!hasStoredValue(secret)) return { isOpened: true };
   const value = valueOf(call.deps, secret, versionId);
   if (value === undefined) return { isGone: true };
   if (!mayRead(call, secret, versionId)) return {};
-  const references = referencesIn(value.text ?? "").flatMap((each) => {
-    const name = exactNameIn(
-      absoluteId(each.secretId, folderOf(secret.name)),
-      (found) => call.deps.group.view.secret(found, "once")?.arn,
-    );
-    const target = call.deps.group.view.secret(name, "once");
-    if (target === undefined || !hasStoredValue(target)) return [];
-    const { entries } = historyOf(call.deps.group.view, target);
-    const later = entries.filter(({ at }) => at > seenDate);
-    const labels = labelsBefore(target.labels, later);
-    const id = each.versionId ?? labels.get(each.versionStage ?? currentLabel);
-    return id === undefined ? [] : [{ name, versionId: id, field: each.key }];
-  });
-  return { isOpened: true, parts: value.parts.map((part) => viewOf(part, digester)), references };
+  const references = resolveReferencesAt(call.deps, folderOf(secret.name), value, seenDate);
+  const parts = value.parts.map((part) => digestPart(part, digester));
+  return { isOpened: true, parts, references };
 }
 
-function viewOf(part: StoredPart, digester: ReturnType<typeof digesterOf>) {
+/** Returns the version that each reference in a value pointed to at the time `seenDate`. */
+function resolveReferencesAt(
+  { group: { view } }: ServiceDeps,
+  folder: string,
+  { text }: OpenedValue,
+  seenDate: number,
+) {
+  if (text === undefined) return [];
+  return referencesIn(text).flatMap((reference) => {
+    const secretId = absoluteId(reference.secretId, folder);
+    const name = exactNameIn(secretId, (found) => view.secret(found, "once")?.arn);
+    const target = view.secret(name, "once");
+    if (target === undefined || !hasStoredValue(target)) return [];
+    const laterChanges = historyOf(view, target).entries.filter(({ at }) => at > seenDate);
+    const labelsThen = labelsBefore(target.labels, laterChanges);
+    const versionId = reference.versionId ?? labelsThen.get(reference.versionStage ?? currentLabel);
+    return versionId === undefined ? [] : [{ name, versionId, field: reference.key }];
+  });
+}
+
+function digestPart(part: StoredPart, digester: Digester) {
   const { field, hasParts, kind } = part;
   const digest = digester.digest(part.scope, part.bytes);
   return { digest, field: field?.slice(0, 256), hasParts, isPlain: kind === "plain" };
 }
 
-/** A page ends at the first of these. */
-const page = { secrets: 10_000, parts: 5_000, ms: 2_000 };
+/** A page of FindCopies ends as soon as it reaches one of these limits. */
+const pageLimits = { secrets: 10_000, parts: 5_000, ms: 2_000 };
 
 export const findCopies: Handler<"FindCopies"> = async (call, request) => {
   const { clock } = call.deps;
-  using digester = digesterOf(call.deps);
+  using digester = openDigester(call.deps);
   if (request.digestKey !== digester.keyId) throw refuseCall("region_identities_differ", {});
   const wanted = new Set(request.digests);
+  const findMatches = (parts: readonly StoredPart[]) =>
+    parts.map((part) => digestPart(part, digester)).filter(({ digest }) => wanted.has(digest));
   const listing = { operation: "FindCopies", query: "" } as const;
   const after = openPosition(call, listing, request.nextToken) as number | undefined;
-  const [endMs, isVisible] = [clock.monotonicMs() + page.ms, nameVisibleTo(call)];
-  const copies: NonNullable<ResponseOf<"FindCopies">["copies"]>[number][] = [];
+  const endMs = clock.monotonicMs() + pageLimits.ms;
+  const isVisible = nameVisibleTo(call);
+  const copies: Copy[] = [];
   const undecryptable: string[] = [];
-  let [scanned, found, isPartial] = [0, 0, false];
+  let scanned = 0;
+  let matchedParts = 0;
+  let isPartial = false;
   let nextToken: string | undefined;
   for await (const { name, order, secret, value } of currentValues(call, { after })) {
     scanned += 1;
-    if (value === "undecryptable" && isVisible(name)) undecryptable.push(name);
-    else if (typeof value === "string") isPartial = true;
-    else {
-      const among = (all: readonly StoredPart[]) =>
-        all.map((part) => viewOf(part, digester)).filter(({ digest }) => wanted.has(digest));
-      const other = otherLoginParts(call.deps, secret, value, mayRead.bind(undefined, call));
-      const held = [{ parts: among(value.parts) }, { parts: among(other ?? []), isPrevious: true }];
-      for (const each of held.filter(({ parts }) => parts.length > 0)) {
-        const [versionId, environment] = [
-          secret.labels.get(currentLabel),
-          environmentAround(call, name),
-        ];
-        copies.push({ name, versionId, environment, ...summaryOf(call.deps, secret), ...each });
-        found += each.parts.length;
+    if (value === "undecryptable" && isVisible(name)) {
+      undecryptable.push(name);
+    } else if (value === "undecryptable" || value === "denied") {
+      // The caller learns that a secret was skipped, but not its name.
+      isPartial = true;
+    } else {
+      // With alternating users or Redis, the previous login still works, so it is searched too.
+      const previous = otherLoginParts(call.deps, secret, value, mayRead.bind(undefined, call));
+      isPartial ||= previous === undefined;
+      const inCurrent = { parts: findMatches(value.parts) };
+      const inPrevious = { parts: findMatches(previous ?? []), isPrevious: true };
+      const matches = [inCurrent, inPrevious].filter(({ parts }) => parts.length > 0);
+      for (const match of matches) {
+        const versionId = secret.labels.get(currentLabel);
+        const environment = environmentAround(call, name);
+        copies.push({
+          name,
+          versionId,
+          environment,
+          ...summarizeSecret(call.deps, secret),
+          ...match,
+        });
+        matchedParts += match.parts.length;
       }
-      isPartial ||= other === undefined;
     }
-    if (scanned === page.secrets || found > page.parts || clock.monotonicMs() > endMs) {
+    const isFull = scanned === pageLimits.secrets || matchedParts > pageLimits.parts;
+    if (isFull || clock.monotonicMs() > endMs) {
       nextToken = sealPosition(call, listing, order);
       break;
     }

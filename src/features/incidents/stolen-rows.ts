@@ -1,4 +1,9 @@
-// The rows of a theft's checklist: one for each secret, whatever has become of its stolen versions.
+// Builds this region's rows of a theft's checklist, for ListExposures. A secret has a row if the
+// thief can read one of its versions, or if it now holds a value that was stolen from another.
+//
+// Overwriting or deleting a secret does not revoke the stolen credential, so neither removes the
+// row. If `shop/prod/STRIPE_KEY` is deleted permanently, its row stays open as "replaced". This
+// works because the region keeps a record of each stolen version, which outlives the secret.
 import { exposedStates } from "../../contract/audit-activity.ts";
 import { type KnownItem, retiredReason } from "./shared/checklist.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
@@ -16,7 +21,7 @@ import { environmentAround } from "../proposals/api.ts";
 import { EvidenceReader, type Evidence } from "./version-evidence.ts";
 
 const { exposedValue: table } = recordTables;
-const proposed = "a pending proposal in the stolen copy had a value for it";
+const proposedReason = "a pending proposal in the stolen copy had a value for it";
 
 export interface StolenRow extends KnownItem {
   readonly hasWorkingToken?: boolean;
@@ -25,11 +30,13 @@ export interface StolenRow extends KnownItem {
 
 type Judgement = Omit<StolenRow, "name">;
 
-/** What the comparison of the secret's current value has found. */
+/** Describes what ListExposures found when it compared the secret's current value. */
 interface Found {
+  /** The kind is "secret", "plain" or "lease". It is absent if nothing stolen was found. */
   readonly kind?: string;
+  /** This is true if the value has changed, but shares some text with a stolen one. */
   readonly isUnverified?: boolean;
-  /** It is absent if the value cannot be decrypted. */
+  /** The parts are absent if the value cannot be decrypted. */
   readonly parts?: readonly unknown[];
 }
 
@@ -37,15 +44,16 @@ interface Found {
 export class StolenRows {
   readonly rows: StolenRow[] = [];
   readonly #call: OperationCall;
-  readonly #at: number;
+  readonly #stolenAt: number;
   readonly #evidence: EvidenceReader;
 
-  constructor(call: OperationCall, at: number) {
+  constructor(call: OperationCall, stolenAt: number) {
     this.#call = call;
-    this.#at = at;
+    this.#stolenAt = stolenAt;
     this.#evidence = new EvidenceReader(call);
   }
 
+  /** Adds the row of an existing secret, unless the theft does not concern that secret. */
   async add(secret: SecretRecord, found: Found = {}): Promise<void> {
     const judgement = await this.#judge(secret, found);
     const { region } = this.#call.deps.identity;
@@ -53,15 +61,19 @@ export class StolenRows {
     if (judgement) this.#push(secret.name, { ...judgement, isReplica });
   }
 
-  /** Adds the recorded names that no secret has. Returns where the next page begins. */
+  /**
+   * Adds one page of rows for stolen secrets that do not exist, because they were deleted
+   * permanently or only proposed. Returns the `after` for the next page, or undefined at the end.
+   */
   async addAbsent(after: string | undefined, limit: number): Promise<string | undefined> {
     const { view } = this.#call.deps.group;
     const page = await view.records({ table: table.name, prefix: namePrefix, after, limit });
     for (const { id, content } of page) {
-      const [, name = ""] = id.split(" ");
-      if ((table.decode(content).writtenAt ?? 0) > this.#at) continue;
+      // An ID has the form `name SECRET SUFFIX`, so the records of one secret are adjacent.
+      const name = id.slice(namePrefix.length, id.lastIndexOf(" "));
+      if ((table.decode(content).writtenAt ?? 0) > this.#stolenAt) continue;
       if (this.rows.at(-1)?.name === name || view.secret(name, "once")) continue;
-      const why = id === proposedNameId(name) ? proposed : "deleted permanently";
+      const why = id === proposedNameId(name) ? proposedReason : "deleted permanently";
       this.#push(name, { state: "replaced", why });
     }
     return page[limit - 1]?.id;
@@ -73,53 +85,65 @@ export class StolenRows {
 
   async #judge(secret: SecretRecord, found: Found): Promise<Judgement | undefined> {
     if (found.kind === "lease") return { state: "in-use", why: "a leased login may still work" };
-    const isHeld = found.kind === "secret" && !found.isUnverified;
-    if (isHeld && !secret.deletion) {
+    const holdsStolenValue = found.kind === "secret" && !found.isUnverified;
+    if (holdsStolenValue && !secret.deletion) {
       return {
         state: "in-use",
         why: found.parts ? "it holds a stolen value" : "its key cannot be used",
       };
     }
-    const all = (await this.#stolenVersions(secret)).filter(({ kind }) => kind !== "definition");
-    if (all.some((each) => each.hasWorkingToken)) {
+    const versions = await this.#examineStolenVersions(secret);
+    const stolen = versions.filter(({ kind }) => kind !== "definition");
+    if (stolen.some((each) => each.hasWorkingToken)) {
       return { state: "in-use", why: `${exposedStates.token}; delete it`, hasWorkingToken: true };
     }
-    const open = all.filter(({ kind, isRetired }) => kind !== "setting" && !isRetired);
-    if (isHeld || open.length > 0) {
+    const open = stolen.filter(({ kind, isRetired }) => kind !== "setting" && !isRetired);
+    if (holdsStolenValue || open.length > 0) {
       return secret.deletion ? { state: "replaced", why: "deleted" } : judgeOpen(open, found);
     }
-    if (all.some((each) => each.isRetired)) {
+    if (stolen.some((each) => each.isRetired)) {
       return { state: "retired", why: retiredReason };
     }
-    return all.length > 0 || found.kind ? { state: "setting", why: "marked as plain" } : undefined;
+    if (stolen.length === 0 && !found.kind) return undefined;
+    return { state: "setting", why: "marked as plain" };
   }
 
-  async #stolenVersions(secret: SecretRecord): Promise<readonly Evidence[]> {
-    const [{ view }, { name }] = [this.#call.deps.group, secret];
-    const recorded = new Set<string>();
+  /** Returns evidence for each stolen value of the secret, including values that are not stored. */
+  async #examineStolenVersions(secret: SecretRecord): Promise<readonly Evidence[]> {
+    const { view } = this.#call.deps.group;
+    const { name } = secret;
+    // Each record is removed from this set when its proposal or version is found. Any record that
+    // remains belongs to a version that is gone.
+    const unmatched = new Set<string>();
     for await (const [{ writtenAt = 0 }, id] of contentsOf(view, table, `${namePrefix}${name} `)) {
-      if (writtenAt <= this.#at) recorded.add(id);
+      if (writtenAt <= this.#stolenAt) unmatched.add(id);
     }
-    const all: Evidence[] = recorded.delete(proposedNameId(name)) ? [{ isProposed: true }] : [];
-    for (const [id, { createdAt }] of hasStoredValue(secret) ? secret.versions : []) {
-      const isOld = createdAt <= this.#at && wasRevealed(view, secret);
-      if (recorded.delete(stolenNameId(name, id)) || isOld) {
-        all.push(await this.#evidence.of(name, id, secret));
-      }
+    const evidence: Evidence[] = [];
+    const wasProposed = unmatched.delete(proposedNameId(name));
+    if (wasProposed) evidence.push({ isProposed: true });
+    const storedVersions = hasStoredValue(secret) ? secret.versions : [];
+    for (const [id, { createdAt }] of storedVersions) {
+      // A background job may still be writing the records, so a version's age counts too.
+      const predatesTheft = createdAt <= this.#stolenAt && wasRevealed(view, secret);
+      const isRecorded = unmatched.delete(stolenNameId(name, id));
+      if (isRecorded || predatesTheft) evidence.push(await this.#evidence.read(name, id, secret));
     }
-    return recorded.size > 0 ? [...all, { why: "a stolen version is no longer stored" }] : all;
+    if (unmatched.size > 0) evidence.push({ why: "a stolen version is no longer stored" });
+    return evidence;
   }
 }
 
+/** Judges a secret by those of its stolen versions that are neither retired nor settings. */
 function judgeOpen(open: readonly Evidence[], { isUnverified }: Found): Judgement {
   if (open.some(({ isProposed }) => isProposed)) {
-    return { state: "in-use", why: `${proposed}, which was not compared` };
+    return { state: "in-use", why: `${proposedReason}, which was not compared` };
   }
-  const isOfSetup = open.every((each) => each.logins?.length);
-  const logins = isOfSetup ? [...new Set(open.flatMap((each) => each.logins ?? []))] : [];
+  // If these versions only refer to rotated logins, the row closes with the rows of those logins.
+  const hasOnlyReferences = open.every((each) => each.logins?.length);
+  const logins = hasOnlyReferences ? [...new Set(open.flatMap((each) => each.logins ?? []))] : [];
   if (open.some(({ isCurrent }) => isCurrent)) {
     return { state: "in-use", why: "a stolen version is current", logins };
   }
-  const plainly = isUnverified ? "it shares text with a stolen value" : "no longer current";
-  return { state: "replaced", why: open.find(({ why }) => why)?.why ?? plainly, logins };
+  const defaultReason = isUnverified ? "it shares text with a stolen value" : "no longer current";
+  return { state: "replaced", why: open.find(({ why }) => why)?.why ?? defaultReason, logins };
 }

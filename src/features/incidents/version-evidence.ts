@@ -1,4 +1,11 @@
-// What this region knows about a version that a leaver or a thief has, for its row of a checklist.
+// Collects what this region knows about one version that a leaver or a thief has seen. The
+// checklist derives the state of the version's row from this evidence.
+//
+// Evidence says `isRetired` only if Holdfast has ended the credential itself: it has rotated the
+// database password, or the value is one of its own tokens and has expired. An overwritten Stripe
+// key only gets `isCurrent: false`, which leaves its row open.
+//
+// Only a caller who may read the version learns about the tokens and references in its value.
 import { outcomeOf, environmentAround, proposalTables } from "../proposals/api.ts";
 import { mayRead, valueOf, type OpenedValue } from "../../core/services/exposure/stored-parts.ts";
 import { type SecretRecord, currentLabel } from "../../core/secrets/secret.ts";
@@ -24,52 +31,63 @@ export type Evidence = NonNullable<
 /** Collects the evidence for one call. The caller must be allowed to describe each secret. */
 export class EvidenceReader {
   readonly #call: OperationCall;
-  #logins: readonly [SecretRecord, RetiredLogins] | undefined;
+  /** Consecutive versions of one secret reuse the logins that were decrypted for the first. */
+  #lastJudged: { readonly secret: SecretRecord; readonly logins: RetiredLogins } | undefined;
   #proposed: Promise<ReadonlySet<string>> | undefined;
 
   constructor(call: OperationCall) {
     this.#call = call;
   }
 
-  async of(name: string, versionId: string, secret: SecretRecord | undefined): Promise<Evidence> {
+  async read(name: string, versionId: string, secret: SecretRecord | undefined): Promise<Evidence> {
     const environment = environmentAround(this.#call, name);
+    // A writer can choose any version ID, so the form of the ID alone does not prove a lease.
     if (secret && !hasStoredValue(secret) && parseLeaseVersion(versionId)) {
       return { environment, kind: "lease" };
     }
     if (secret?.versions.has(versionId)) {
-      return { environment, ...(await this.#ofStored(secret, versionId)) };
+      return { environment, ...(await this.#readStored(secret, versionId)) };
     }
     if (concernsDefinition(name)) return { kind: "definition" };
-    const proposed = await (this.#proposed ??= pendingVersions(this.#call));
+    this.#proposed ??= listProposedVersions(this.#call);
+    const proposed = await this.#proposed;
     return { environment, isProposed: proposed.has(`${name} ${versionId}`) };
   }
 
-  async #ofStored(secret: SecretRecord, versionId: string): Promise<Evidence> {
+  async #readStored(secret: SecretRecord, versionId: string): Promise<Evidence> {
     const call = this.#call;
     const isCurrent = secret.labels.get(currentLabel) === versionId;
     const value = valueOf(call.deps, secret, versionId);
     if (value === undefined) return { isCurrent, why: "its key cannot be used" };
+    // A valid definition has no parts. An earlier version of the same secret may be a credential.
     if (isMarkedAsDefinition(secret) && value.parts.length === 0) return { kind: "definition" };
-    const ofText = mayRead(call, secret, versionId) && {
-      ...tokensIn(call, value),
-      logins: loginsBehind(call, secret, versionId, value),
+    const fromText = mayRead(call, secret, versionId) && {
+      ...examineTokens(call, value),
+      logins: findReferencedLogins(call, secret, versionId, value),
     };
-    if (isSetting(call, secret, versionId, value)) return { kind: "setting", ...ofText };
-    if (this.#logins?.[0] !== secret) this.#logins = [secret, new RetiredLogins(call, secret)];
-    const retirement = await this.#logins[1].of(versionId);
-    if (retirement.isRetired && hasOtherSecret(value)) {
+    if (isSetting(call, secret, versionId, value)) return { kind: "setting", ...fromText };
+    if (this.#lastJudged?.secret !== secret) {
+      this.#lastJudged = { secret, logins: new RetiredLogins(call, secret) };
+    }
+    const retirement = await this.#lastJudged.logins.judge(versionId);
+    if (retirement.isRetired && hasSecondCredential(value)) {
       return {
         isCurrent,
-        ...ofText,
+        ...fromText,
         why: "its password was rotated, but it has another sensitive field",
       };
     }
-    return { isCurrent, ...retirement, ...ofText };
+    return { isCurrent, ...retirement, ...fromText };
   }
 }
 
-/** The value is a login, of which a rotation has retired only the password. */
-function hasOtherSecret({ text = "", parts }: OpenedValue): boolean {
+/**
+ * Returns whether a login has a second credential, such as a field `api_key`, which a rotation of
+ * its password does not retire.
+ */
+function hasSecondCredential({ text, parts }: OpenedValue): boolean {
+  // Only JSON with a password can be retired, so the value is never binary and the cast is safe.
+  if (text === undefined) return true;
   const { password } = JSON.parse(text) as { password: string };
   return parts.some(
     ({ kind, field, value }) =>
@@ -77,7 +95,12 @@ function hasOtherSecret({ text = "", parts }: OpenedValue): boolean {
   );
 }
 
-/** A mark describes the value that was current when it was made, and no earlier one. */
+/**
+ * Returns whether the version is a setting, which means that no part of it is sensitive.
+ *
+ * A plain mark that a person has set does not apply to versions that were replaced before then. If
+ * `API_KEY` is overwritten with "unused" and then marked, the old key is still a credential.
+ */
 function isSetting(
   { deps }: OperationCall,
   secret: SecretRecord,
@@ -89,40 +112,53 @@ function isSetting(
   if (mark === undefined) return parts.length > 0;
   if (mark === autoMark || secret.labels.get(currentLabel) === versionId) return true;
   const { entries } = historyOf(deps.group.view, secret);
-  const replaced = entries.findLastIndex(({ labels }) =>
+  const replacedAt = entries.findLastIndex(({ labels }) =>
     labels?.some(([label, from]) => label === currentLabel && from === versionId),
   );
-  return replaced > entries.findLastIndex(({ tagKeys }) => tagKeys?.includes(plainTag));
+  const markedAt = entries.findLastIndex(({ tagKeys }) => tagKeys?.includes(plainTag));
+  return replacedAt > markedAt;
 }
 
-/** A disabled token can be enabled again, so it counts as working. */
-function tokensIn({ deps: { group, clock } }: OperationCall, { text = "" }: OpenedValue): Evidence {
-  const recordOf = (id: string) => readRecord(group.view, recordTables.accessToken, id);
+/**
+ * Looks for Holdfast's own tokens in a value. A working token counts wherever it appears, as in
+ * `Bearer hft_...`. An expired or unknown token counts only if it is the whole value, because the
+ * rest of the value could be another credential.
+ */
+function examineTokens({ deps: { group, clock } }: OperationCall, { text }: OpenedValue): Evidence {
+  if (text === undefined) return {};
+  const findRecord = (id: string) => readRecord(group.view, recordTables.accessToken, id);
   const isWorking = (word: string): boolean => {
-    const record = word.startsWith("hft_") ? recordOf(readToken(word)?.id ?? "") : undefined;
+    const token = word.startsWith("hft_") ? readToken(word) : undefined;
+    const record = token && findRecord(token.id);
+    // A disabled token can be enabled again, so it counts as working.
     return record !== undefined && (record.expiresAt ?? Infinity) > clock.now();
   };
   if (text.split(/\W+/).some(isWorking)) return { hasWorkingToken: true };
   const id = readToken(text.trim())?.id;
   if (id === undefined) return {};
-  return recordOf(id) === undefined ? { absentTokenId: id } : { isRetired: true };
+  return findRecord(id) === undefined ? { absentTokenId: id } : { isRetired: true };
 }
 
-/** Set-up may have rewritten one key of a secret whose other keys are credentials too. */
-function loginsBehind(
+/**
+ * Rotation set-up replaces a password with a reference such as `{{holdfast:./LOGIN#password}}`. For
+ * a version that set-up wrote, this returns the rotated secrets that the version refers to. The
+ * version's row then closes together with their rows.
+ */
+function findReferencedLogins(
   { deps: { group } }: OperationCall,
   { name }: SecretRecord,
   versionId: string,
-  { text = "", parts }: OpenedValue,
+  { text, parts }: OpenedValue,
 ): readonly string[] {
-  if (!versionId.startsWith(setupVersionPrefix) || parts.some(({ kind }) => kind === "sensitive")) {
-    return [];
-  }
+  if (!versionId.startsWith(setupVersionPrefix) || text === undefined) return [];
+  // Set-up may have rewritten one key of a JSON secret whose other keys are credentials too.
+  if (parts.some(({ kind }) => kind === "sensitive")) return [];
   const names = referencesIn(text).map(({ secretId }) => absoluteId(secretId, folderOf(name)));
   return [...new Set(names)].filter((each) => group.view.secret(each, "once")?.rotation);
 }
 
-async function pendingVersions({
+/** Returns `NAME VERSION` for each secret that a pending proposal would change. */
+async function listProposedVersions({
   deps: { group, clock },
 }: OperationCall): Promise<ReadonlySet<string>> {
   const pending = new Set<string>();

@@ -1,5 +1,18 @@
-// Whether Holdfast's own rotation has made a stored password useless. Only the database knows, so
-// the proof is a finished run, and a changed value proves nothing.
+// Decides whether a database password that a leaver or a thief has seen is retired, which means
+// that one of Holdfast's rotations has made the database reject it.
+//
+// A new value in the secret proves nothing, because a person can store one without changing the
+// database. A password counts as retired only if all of the following hold:
+//
+// 1. No environment uses the login at an address that a rotation does not reach.
+// 2. A built-in database function has since rotated the same account to another password.
+// 3. That rotation gave no warning, and reached every address at which the password was valid.
+// 4. For a single Redis user, which keeps its previous password, two rotations ran in a row.
+// 5. No version that was stored or made current after the rotation can contain the password.
+// 6. No failover or restore followed, since either may have lost a write that undid the rotation.
+//
+// For example, Ann read the password of the user `app`, which alternates with `app_clone`. The next
+// rotation changes `app_clone`, so rule 2 is not met. The one after it retires her password.
 import { mayRead, valueOf } from "../../core/services/exposure/stored-parts.ts";
 import { type SecretRecord, currentLabel, previousLabel } from "../../core/secrets/secret.ts";
 import type { PastRotation } from "../../generated/record-types.ts";
@@ -19,21 +32,23 @@ import type { Finding } from "./functions/rotation-function.ts";
 export type Retirement = Pick<VersionEvidence, "isRetired" | "isRetirable" | "hasMoved" | "why">;
 
 const databaseFunction = /-(?:single-user|alternating-users)$/;
-/** This function leaves the replaced password valid beside the new one. */
-const keepingFunction = /^(?:redis|valkey)-single-user$/;
+/** These rotation functions leave the replaced password valid beside the new one. */
+const twoPasswordFunction = /^(?:redis|valkey)-single-user$/;
 
-const movedUnseen =
+const movedWithoutDetails =
   "A variable takes its password, but connects to another address. An administrator who may read values sees which.";
 
 interface StoredLogin {
   readonly password: string;
-  /** Every other field but the further addresses, in a canonical order. */
+  /** Identifies the account by all fields except `password` and `sameServer`, as canonical JSON. */
   readonly account: string;
-  /** The server and its further addresses. */
+  /** Lists the login's `host:port`, followed by the addresses in `sameServer`. */
   readonly addresses: readonly string[];
 }
 
-/** Judges the versions of one secret for one caller, and decrypts each at most once. */
+type FinishedRun = PastRotation & { readonly builtin: string; readonly finishedVersionId: string };
+
+/** Judges the versions of one secret for one call, and caches the logins that it decrypts. */
 export class RetiredLogins {
   readonly #call: OperationCall;
   readonly #secret: SecretRecord;
@@ -46,129 +61,162 @@ export class RetiredLogins {
     this.#secret = secret;
   }
 
-  /** Only the primary region has the record of its runs, so a replica gives no result. */
-  async of(versionId: string): Promise<Retirement> {
-    const [call, secret] = [this.#call, this.#secret];
+  /**
+   * Returns whether the version's password is retired, or else why not. The result is empty for a
+   * secret without rotation, and for a replica, because only the primary region records rotations.
+   */
+  async judge(versionId: string): Promise<Retirement> {
+    const call = this.#call;
+    const secret = this.#secret;
     if (secret.rotation === undefined || isReplica(secret)) return {};
     const ids = [...secret.versions.keys()];
     if (!ids.every((id) => mayRead(call, secret, id))) {
-      return (await (this.#hasMoved ??= hasMovedForOwner(call, secret)))
-        ? { why: movedUnseen, hasMoved: true }
-        : { why: "the proof of a rotation needs values that you may not read" };
+      // Comparing passwords would let this caller confirm a guess. The caller still learns that the
+      // database has moved, so that they do not start a rotation that locks programs out.
+      this.#hasMoved ??= hasMovedForOwner(call, secret);
+      if (await this.#hasMoved) return { why: movedWithoutDetails, hasMoved: true };
+      return { why: "the proof of a rotation needs values that you may not read" };
     }
-    const seen = this.#loginIn(versionId);
+    const seen = this.#readLogin(versionId);
     if (seen === undefined) return { why: "only the rotation of a database login proves anything" };
-    const later = ids.slice(ids.indexOf(versionId) + 1);
-    const [objection] = await (this.#objections ??= objectionsTo(call, secret));
+
+    this.#objections ??= objectionsTo(call, secret);
+    const [objection] = await this.#objections;
     if (objection) return { why: objection.sentence, hasMoved: objection.verdict === "fails" };
-    const runs = this.#runsAfter(seen, later);
-    const remnant = runs[0] && this.#remnantOf(runs[0], seen);
-    if (remnant !== undefined) return { why: remnant };
-    const why = this.#doubt(runs, seen, later);
+
+    const laterIds = idsAfter(ids, versionId);
+    const runs = this.#findReplacingRuns(seen, laterIds);
+    const [lastRun] = runs;
+    // A further rotation may miss the same servers, so this result does not suggest one.
+    const missedServer = lastRun && this.#explainMissedServer(lastRun, seen);
+    if (missedServer !== undefined) return { why: missedServer };
+
+    const why = this.#explainMissingProof(runs, seen, laterIds);
     return why === undefined ? { isRetired: true } : { why, isRetirable: this.#isRetirable(seen) };
   }
 
-  /** The finished rotations of the same login, the newest first. */
-  #runsAfter(seen: StoredLogin, later: readonly string[]): readonly PastRotation[] {
+  /** Returns the later rotations that gave the same account another password, newest first. */
+  #findReplacingRuns(seen: StoredLogin, laterIds: readonly string[]): readonly FinishedRun[] {
     const { view } = this.#call.deps.group;
-    const { rotations = [] } =
-      readRecord(view, rotationTables.rotationHistory, this.#secret.arn) ?? {};
-    return rotations.filter(
-      ({ builtin = "", finishedVersionId: id = "" }) =>
-        databaseFunction.test(builtin) &&
-        later.includes(id) &&
-        this.#loginIn(id)?.account === seen.account &&
-        !this.#hasPassword(id, seen),
-    );
+    const history = readRecord(view, rotationTables.rotationHistory, this.#secret.arn);
+    const finished = history?.rotations.filter(isFinishedByBuiltIn) ?? [];
+    return finished.filter(({ builtin, finishedVersionId }) => {
+      if (!databaseFunction.test(builtin) || !laterIds.includes(finishedVersionId)) return false;
+      const rotated = this.#readLogin(finishedVersionId);
+      return rotated?.account === seen.account && !haveSamePassword(rotated, seen);
+    });
   }
 
-  /** Where the password may still work, because the run did not reach it. */
-  #remnantOf(
-    { notes, finishedVersionId = "" }: PastRotation,
-    seen: StoredLogin,
-  ): string | undefined {
-    const { reason } = notes.find((each) => each.outcome === "done" && each.reason) ?? {};
-    if (reason !== undefined) return `the old password may have outlived its rotation. ${reason}`;
-    const { addresses: reached = [] } = this.#loginIn(finishedVersionId) ?? {};
-    const isLeft = [...this.#secret.versions.keys()]
-      .flatMap((id) => (this.#hasPassword(id, seen) ? (this.#loginIn(id)?.addresses ?? []) : []))
-      .some((address) => !reached.includes(address));
-    return isLeft
-      ? "the password was also valid at an address that its rotation did not reach"
-      : undefined;
+  /** Returns a reason if the rotation may have missed a server or pooler that has the password. */
+  #explainMissedServer(run: FinishedRun, seen: StoredLogin): string | undefined {
+    const warning = run.notes.find((each) => each.outcome === "done" && each.reason)?.reason;
+    if (warning !== undefined) return `the old password may have outlived its rotation. ${warning}`;
+    const reached = this.#readLogin(run.finishedVersionId)?.addresses ?? [];
+    const validAt = [...this.#secret.versions.keys()]
+      .flatMap((id) => this.#readLogin(id) ?? [])
+      .filter((login) => haveSamePassword(login, seen))
+      .flatMap((login) => login.addresses);
+    if (validAt.every((address) => reached.includes(address))) return undefined;
+    return "the password was also valid at an address that its rotation did not reach";
   }
 
-  #doubt(
-    runs: readonly PastRotation[],
+  /**
+   * Returns why the rotations do not prove that the password is retired, or undefined if they do.
+   */
+  #explainMissingProof(
+    runs: readonly FinishedRun[],
     seen: StoredLogin,
-    later: readonly string[],
+    laterIds: readonly string[],
   ): string | undefined {
     const [last] = runs;
     if (last === undefined) {
       return "this region has no record of a rotation of the same login since";
     }
     const isSecond = runs.some((each) => each.finishedVersionId === last.replacedVersionId);
-    if (keepingFunction.test(last.builtin ?? "") && !isSecond) {
+    if (twoPasswordFunction.test(last.builtin) && !isSecond) {
       return "Redis accepts a password until the second of two consecutive rotations";
     }
-    return this.#doubtAfter(last, seen, later);
-  }
-
-  #doubtAfter(
-    { finishedVersionId: id = "", startedAt }: PastRotation,
-    seen: StoredLogin,
-    later: readonly string[],
-  ): string | undefined {
-    const [{ view }, secret] = [this.#call.deps.group, this.#secret];
-    const currents = historyOf(view, secret)
-      .entries.flatMap(({ labels = [] }) => labels)
-      .flatMap(([label, , to]) => (label === currentLabel ? to : []));
-    const since = [later, currents].flatMap((ids) => ids.slice(ids.indexOf(id) + 1));
-    if (since.some((each) => !this.#loginIn(each) || this.#hasPassword(each, seen))) {
+    if (this.#mayHaveReturnedAfter(last, seen, laterIds)) {
       return "a value that was stored or made current after the rotation may have the password";
     }
-    const { epoch: written = 1 } = secret.versions.get(id)?.written ?? {};
-    const marks = secret.placement ? [...secret.placement.lineage, secret.placement] : [];
-    const hasFailedOver = marks.some(
-      ({ epoch, home, grantedBy }) => epoch > written && home === grantedBy,
-    );
-    const isRestored = view.forgottenTimes().some(({ until }) => until > startedAt);
-    return hasFailedOver || isRestored
-      ? "a failover or a restore followed the rotation"
-      : undefined;
+    if (this.#mayHaveLostWritesAfter(last)) return "a failover or a restore followed the rotation";
+    return undefined;
   }
 
-  /** With alternating users, the other user's login is the previous one. */
+  /**
+   * If the password is back in the secret, someone may have set it at the database again too. A
+   * value that cannot be parsed as a login is assumed to contain the password.
+   */
+  #mayHaveReturnedAfter(run: FinishedRun, seen: StoredLogin, laterIds: readonly string[]): boolean {
+    const { entries } = historyOf(this.#call.deps.group.view, this.#secret);
+    const labelMoves = entries.flatMap(({ labels = [] }) => labels);
+    const madeCurrent = labelMoves.flatMap(([label, , to]) => (label === currentLabel ? to : []));
+    const storedSince = idsAfter(laterIds, run.finishedVersionId);
+    const madeCurrentSince = idsAfter(madeCurrent, run.finishedVersionId);
+    return [...storedSince, ...madeCurrentSince].some((id) => {
+      const login = this.#readLogin(id);
+      return login === undefined || haveSamePassword(login, seen);
+    });
+  }
+
+  #mayHaveLostWritesAfter({ finishedVersionId, startedAt }: FinishedRun): boolean {
+    const { versions, placement } = this.#secret;
+    // A secret begins in epoch 1, and each change of its primary region starts a new epoch. Only in
+    // a failover does the new primary (`home`) grant that role to itself.
+    const rotatedInEpoch = versions.get(finishedVersionId)?.written?.epoch ?? 1;
+    const epochs = placement ? [...placement.lineage, placement] : [];
+    const hasFailedOver = epochs.some(
+      ({ epoch, home, grantedBy }) => epoch > rotatedInEpoch && home === grantedBy,
+    );
+    const lostPeriods = this.#call.deps.group.view.forgottenTimes();
+    const isRestored = lostPeriods.some(({ until }) => until > startedAt);
+    return hasFailedOver || isRestored;
+  }
+
+  /**
+   * Returns whether further rotations would change the password of the seen account. The previous
+   * version counts too, because it holds the other account of alternating users.
+   */
   #isRetirable(seen: StoredLogin): boolean {
-    const [{ deps }, { labels, rotation }] = [this.#call, this.#secret];
-    return (
-      databaseFunction.test(builtInOf(deps, rotation) ?? "") &&
-      [currentLabel, previousLabel].some(
-        (label) => this.#loginIn(labels.get(label) ?? "")?.account === seen.account,
-      )
-    );
+    const { labels, rotation } = this.#secret;
+    const configured = builtInOf(this.#call.deps, rotation);
+    if (configured === undefined || !databaseFunction.test(configured)) return false;
+    return [currentLabel, previousLabel].some((label) => {
+      const id = labels.get(label);
+      return id !== undefined && this.#readLogin(id)?.account === seen.account;
+    });
   }
 
-  #hasPassword(versionId: string, seen: StoredLogin): boolean {
-    const { password = "" } = this.#loginIn(versionId) ?? {};
-    return isSameSecret(utf8(password), utf8(seen.password));
-  }
-
-  #loginIn(versionId: string): StoredLogin | undefined {
+  /** Returns undefined if the version is gone, cannot be decrypted, or is not a login in JSON. */
+  #readLogin(versionId: string): StoredLogin | undefined {
     if (!this.#logins.has(versionId)) {
-      this.#logins.set(versionId, loginOf(valueOf(this.#call.deps, this.#secret, versionId)?.text));
+      const text = valueOf(this.#call.deps, this.#secret, versionId)?.text;
+      this.#logins.set(versionId, text === undefined ? undefined : parseLogin(text));
     }
     return this.#logins.get(versionId);
   }
 }
 
-function loginOf(text = ""): StoredLogin | undefined {
+/** Rotations from before feature level 17 lack these two fields, and so prove nothing. */
+function isFinishedByBuiltIn(run: PastRotation): run is FinishedRun {
+  return run.builtin !== undefined && run.finishedVersionId !== undefined;
+}
+
+/** Returns the IDs after the first occurrence of `id`, or all IDs if `id` is not among them. */
+function idsAfter(ids: readonly string[], id: string): readonly string[] {
+  return ids.slice(ids.indexOf(id) + 1);
+}
+
+function haveSamePassword(one: StoredLogin, other: StoredLogin): boolean {
+  return isSameSecret(utf8(one.password), utf8(other.password));
+}
+
+function parseLogin(text: string): StoredLogin | undefined {
   if (jsonFields(text) === undefined) return undefined;
   const { password, sameServer = [], ...others } = JSON.parse(text) as Record<string, unknown>;
-  const fields = Object.keys(others)
-    .sort()
-    .map((key) => [key, others[key]]);
   if (typeof password !== "string") return undefined;
-  const addresses = [`${String(others["host"])}:${String(others["port"])}`, sameServer].flat();
-  return { password, account: JSON.stringify(fields), addresses: addresses.map(String) };
+  const sortedKeys = Object.keys(others).sort();
+  const account = JSON.stringify(sortedKeys.map((key) => [key, others[key]]));
+  const ownAddress = `${String(others["host"])}:${String(others["port"])}`;
+  return { password, account, addresses: [ownAddress, sameServer].flat().map(String) };
 }
