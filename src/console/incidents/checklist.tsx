@@ -87,7 +87,9 @@ export function ChecklistView(props: Props): ReactNode {
   const load = async (file: File): Promise<void> => {
     try {
       const loaded = new Acceptance(await acceptancesIn(file));
-      selection.add(rows.filter(({ Name, Lines, State }) => loaded.closes(Name, Lines, State)));
+      selection.add(
+        rows.filter(({ Name, Lines, State }) => loaded.tryAcceptRow(Name, Lines, State)),
+      );
       setLoadResult(<Alert header={`Loaded ${file.name}`}>{lines(loaded.notes)}</Alert>);
     } catch (error) {
       setLoadResult(

@@ -1,29 +1,45 @@
-// A file of acceptances has one word on each line, and `#` begins a comment.
+// Reads and writes the file that `--accept-file` takes. Each line has at most one acceptance, and
+// `#` begins a comment:
+//
+//   # Still in use: shop/prod/
+//   shop/prod/STRIPE_KEY@3f2a9c  # read on 2026-03-02; the current value
+//
+// A leaver may have chosen a name or a version ID, so both are escaped. Otherwise a version ID with
+// a newline in it could add a line that accepts another row.
 import { TextError } from "../../../base/text.ts";
 import { acceptanceLimits } from "../../../contract/limits.ts";
 
-/** Percent-encodes what would end the word, and a first character that would begin a formula. */
+/**
+ * Returns `NAME@VERSION`, or only `NAME`, with unsafe characters percent-encoded. A leading `=`,
+ * `+`, `@` or `-` is unsafe too, because a spreadsheet would run the line as a formula.
+ */
 export function acceptanceLine(name: string, versionId?: string): string {
-  const escaped = (character: string): string =>
-    Array.from(
-      new TextEncoder().encode(character),
-      (byte) => `%${byte.toString(16).toUpperCase().padStart(2, "0")}`,
-    ).join("");
-  const word = name.replace(/^[=+@-]|[^\w/+=.@:-]/gu, escaped);
-  return versionId === undefined ? word : `${word}@${versionId.replace(/[^\w-]/gu, escaped)}`;
+  const safeName = name.replace(/^[=+@-]|[^\w/+=.@:-]/gu, percentEncode);
+  if (versionId === undefined) return safeName;
+  return `${safeName}@${versionId.replace(/[^\w-]/gu, percentEncode)}`;
 }
 
-/** Throws `TextError`. */
+function percentEncode(character: string): string {
+  const bytes = [...new TextEncoder().encode(character)];
+  return bytes.map((byte) => `%${byte.toString(16).toUpperCase().padStart(2, "0")}`).join("");
+}
+
+/** Returns each acceptance once. Throws `TextError` for a malformed line or too many lines. */
 export function parseAcceptances(text: string): readonly string[] {
-  const words = text.split(/\r\n?|\n/).flatMap((line, at) => {
+  const words: string[] = [];
+  for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     const word = line.replace(/#[^]*/, "").trim();
-    if (word.length <= acceptanceLimits.lineLength && !/\s/.test(word)) return word || [];
+    if (word.length > acceptanceLimits.lineLength || /\s/.test(word)) {
+      throw new TextError(
+        `Line ${index + 1} is not one NAME@VERSION from the report. Put # before a comment`,
+      );
+    }
+    if (word !== "") words.push(word);
+  }
+  if (words.length > acceptanceLimits.lines) {
     throw new TextError(
-      `Line ${at + 1} is not one NAME@VERSION from the report. Put # before a comment`,
+      `It has more than ${acceptanceLimits.lines.toLocaleString("en-US")} acceptances`,
     );
-  });
-  if (words.length <= acceptanceLimits.lines) return [...new Set(words)];
-  throw new TextError(
-    `It has more than ${acceptanceLimits.lines.toLocaleString("en-US")} acceptances`,
-  );
+  }
+  return [...new Set(words)];
 }

@@ -1,94 +1,147 @@
-// The rows and gaps that a person has checked in another way. They no longer count against the
-// verdict, and the report lists them separately.
+// Applies the operator's acceptances to one report. An acceptance says "I have checked this
+// myself". It is an argument of `--accept` or a line of `--accept-file`, in one of four forms:
+//
+//   shop/prod/API_KEY         A name accepts the secret's row, whichever versions the row has.
+//   shop/prod/API_KEY@3f2a9c  A line accepts one version. A row needs one for each open version.
+//   shop/prod/                A folder accepts its replaced rows, but no row that is still in use.
+//   search:copies, eu:n2      A gap's name accepts that something could not be checked.
+//
+// The report passes each row, finding and gap to a method of this class, which says whether the
+// operator has accepted it. These methods also record the match, so that the report can list what
+// was accepted, and warn of an acceptance that matched nothing. The order of calls matters: pass a
+// secret's row and gaps before its finding.
 
 export const unrecordedAcceptance =
   "The audit log lacks what you accepted, because the node runs an earlier release. Upgrade it.";
 
-/** Accepts that copies were not searched for. No secret has a colon in its name. */
+/** This name accepts an incomplete search for copies. A secret's name cannot contain a colon. */
 export const copySearch = "search:copies";
 
-/** The most acceptances in one call and its audit record. */
+/** One call, and so one audit record, can carry at most this many acceptances. */
 export const acceptedPerCall = 100;
 
+const maxUnusedNotes = 20;
+
+interface Accepted {
+  readonly Name: string;
+  readonly What: string;
+}
+
 export class Acceptance {
-  /** As they were given. Undefined if there are none. */
+  /** Holds the acceptances as the operator gave them, or undefined if there are none. */
   readonly names: readonly string[] | undefined;
-  readonly #rows = new Map<string, { Name: string; What: string }>();
-  /** The words that would accept the gaps that are open. */
+  /** Collects the names that the operator could give to accept the gaps that are still open. */
   readonly gapLines = new Set<string>();
   readonly #given: ReadonlySet<string>;
-  readonly #folders: readonly string[];
-  readonly #closedByLines = new Set<string>();
-  readonly #acceptedGaps = new Map<string, string>();
+  readonly #givenFolders: readonly string[];
   readonly #unused: Set<string>;
-  readonly #ofGaps = new Set<string>();
-  readonly #withheld = new Set<string>();
+  readonly #accepted = new Map<string, Accepted>();
+  readonly #acceptedGaps = new Map<string, string>();
+  readonly #rowsClosedByLines = new Set<string>();
+  readonly #namesWithGap = new Set<string>();
+  readonly #acceptedForGapOnly = new Set<string>();
 
   constructor(names: readonly string[] = []) {
     this.names = names.length > 0 ? names : undefined;
     this.#unused = new Set(names);
     this.#given = new Set(names);
-    this.#folders = names.filter((each) => each.endsWith("/"));
+    this.#givenFolders = names.filter((each) => each.endsWith("/"));
   }
 
+  /** Returns the findings and gaps that were accepted, for the report's table "Accepted". */
   get rows(): readonly { Name: string; What: string }[] {
-    return [...this.#rows.values()];
+    return [...this.#accepted.values()];
   }
 
-  get acceptedGaps(): readonly { Name: string; What: string }[] {
+  get acceptedGaps(): readonly Accepted[] {
     return [...this.#acceptedGaps].map(([Name, What]) => ({ Name, What }));
   }
 
+  /** Returns warnings about acceptances that matched nothing, or matched only a secret's gap. */
   get notes(): readonly string[] {
-    return [
-      ...[...this.#unused]
-        .slice(0, 20)
-        .map((name) => `${name} names no row or gap that can be accepted.`),
-      ...(this.#unused.size > 20 ? [`Nor do ${this.#unused.size - 20} further acceptances.`] : []),
-      ...[...this.#withheld].map(
-        (name) =>
-          `Only the gap of ${name} is accepted for --fail-if-any. To accept its rows there too, give the name twice.`,
-      ),
-    ];
+    const listed = [...this.#unused].slice(0, maxUnusedNotes);
+    const notes = listed.map((name) => `${name} names no row or gap that can be accepted.`);
+    const unlisted = this.#unused.size - listed.length;
+    if (unlisted > 0) notes.push(`Nor do ${unlisted} further acceptances.`);
+    for (const name of this.#acceptedForGapOnly) {
+      notes.push(
+        `Only the gap of ${name} is accepted for --fail-if-any. To accept its rows there too, give the name twice.`,
+      );
+    }
+    return notes;
   }
 
-  /** Whether a row of the checklist is closed by its name, its folder, or all of its lines. */
-  closes(name: string, lines: readonly string[], state: string): boolean {
+  /**
+   * Accepts a row of the checklist if the operator gave its name or all of its lines. For a
+   * replaced row, a folder that contains the secret is enough.
+   */
+  tryAcceptRow(name: string, lines: readonly string[], state: string): boolean {
     const folders =
-      state === "replaced" ? this.#folders.filter((each) => name.startsWith(each)) : [];
-    for (const word of [name, ...folders, ...lines]) this.#unused.delete(word);
-    if (lines.every((line) => this.#given.has(line))) this.#closedByLines.add(name);
-    return this.#closedByLines.has(name) || this.#given.has(name) || folders.length > 0;
+      state === "replaced" ? this.#givenFolders.filter((each) => name.startsWith(each)) : [];
+    for (const used of [name, ...folders, ...lines]) this.#unused.delete(used);
+    if (lines.every((line) => this.#given.has(line))) this.#rowsClosedByLines.add(name);
+    return this.#rowsClosedByLines.has(name) || this.#given.has(name) || folders.length > 0;
   }
 
-  /** Like `takes`, for a gap that is no secret's. */
-  takesGap(word: string, what: string): boolean {
-    const isTaken = this.#given.has(word) && this.takes(word, what);
-    if (isTaken) this.#acceptedGaps.set(word, what);
-    else this.gapLines.add(word);
-    return isTaken;
-  }
-
-  /** Whether it is accepted, in which case it is added to `rows`. */
-  takes(name: string, what: string, given = name): boolean {
-    if (!this.#given.has(given) && !this.#closedByLines.has(name)) return false;
-    this.#unused.delete(given);
-    this.#rows.set(`${name} ${what}`, { Name: name, What: what });
+  /**
+   * Accepts a gap that has its own name, such as `search:copies`, if the operator gave that name.
+   */
+  tryAcceptGap(name: string, what: string): boolean {
+    if (!this.#given.has(name)) {
+      this.gapLines.add(name);
+      return false;
+    }
+    this.#record(name, what);
+    this.#acceptedGaps.set(name, what);
     return true;
   }
 
-  /** Like `takes`, but a name that was given for a gap does not also hide what is known. */
-  takesFinding(name: string, what: string): boolean {
-    const isOnce =
-      this.#given.has(name) && this.names?.indexOf(name) === this.names?.lastIndexOf(name);
-    if (!isOnce || !this.#ofGaps.has(name)) return this.takes(name, what);
-    this.#withheld.add(name);
-    return false;
+  /**
+   * Accepts a finding or a gap if the operator gave its name, or all lines of the row of that name.
+   */
+  tryAccept(name: string, what: string): boolean {
+    const isAccepted = this.#given.has(name) || this.#rowsClosedByLines.has(name);
+    if (isAccepted) this.#record(name, what);
+    return isAccepted;
   }
 
-  /** Like `remaining`, for secrets that may have no row, so the checklist lists each as a gap. */
-  remainingGaps(secrets: readonly string[], what: string): string[] {
-    const open = this.remaining(secrets, what);
+  /**
+   * Works like `tryAccept`, except that a secret with both a gap and a finding must be named twice.
+   *
+   * For example, an operator gives `--accept shop/KEY` because an old version is gone. That must
+   * not also hide the finding that the leaver knows the current value of `shop/KEY`.
+   */
+  tryAcceptFinding(name: string, what: string): boolean {
+    const isGivenOnce =
+      this.#given.has(name) && this.names?.indexOf(name) === this.names?.lastIndexOf(name);
+    if (isGivenOnce && this.#namesWithGap.has(name)) {
+      this.#acceptedForGapOnly.add(name);
+      return false;
+    }
+    return this.tryAccept(name, what);
+  }
+
+  /**
+   * Applies the acceptances to secrets that could not be checked, and returns the secrets that are
+   * not accepted. A folder accepts this gap for every secret beneath it.
+   */
+  applyToUnchecked(secrets: Iterable<string>, what: string): string[] {
+    const open: string[] = [];
+    for (const name of secrets) {
+      const folder = this.#givenFolders.find((each) => name.startsWith(each));
+      this.#namesWithGap.add(folder ?? name);
+      if (folder !== undefined) this.#record(name, what, folder);
+      else if (!this.tryAccept(name, what)) open.push(name);
+    }
+    return open;
+  }
+
+  /**
+   * Works like `applyToUnchecked`, for secrets that may have no row. The checklist lists each of
+   * them as a separate gap, so that the operator has something to select in the console.
+   */
+  applyToUncheckedWithoutRows(secrets: readonly string[], what: string): string[] {
+    const open = this.applyToUnchecked(secrets, what);
     for (const name of secrets) {
       if (open.includes(name)) this.gapLines.add(name);
       else this.#acceptedGaps.set(name, what);
@@ -96,12 +149,8 @@ export class Acceptance {
     return open;
   }
 
-  /** The secrets of a gap that are not accepted. A folder stands for all those beneath it. */
-  remaining(secrets: Iterable<string>, what: string): string[] {
-    return [...secrets].filter((name) => {
-      const folder = this.#folders.find((each) => name.startsWith(each));
-      this.#ofGaps.add(folder ?? name);
-      return !this.takes(name, what, folder);
-    });
+  #record(name: string, what: string, usedAcceptance = name): void {
+    this.#unused.delete(usedAcceptance);
+    this.#accepted.set(`${name} ${what}`, { Name: name, What: what });
   }
 }

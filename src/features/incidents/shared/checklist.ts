@@ -1,5 +1,12 @@
-// The checklist of a leaver or a theft. Only its issuer knows whether a credential still works, so
-// a row stays open until Holdfast has retired the credential itself, or a person accepts the row.
+// Builds and formats the checklist of the credentials that a leaver or a thief may know.
+//
+// Only the issuer of a credential knows whether it still works. Storing a new Stripe key in
+// Holdfast, for example, does not revoke the old one at Stripe. A row therefore stays open until
+// Holdfast has retired the credential itself, or the operator accepts the row.
+//
+// The input is a list of items, usually one for each known version of a secret. All items with one
+// name become one row, which has the state of the most urgent item. If a leaver has read a retired
+// and a replaced version of `shop/prod/DB`, the row is "replaced".
 import { Acceptance } from "./acceptance.ts";
 import { folderOf } from "../../../contract/references.ts";
 import { acceptanceLine } from "./acceptance-file.ts";
@@ -13,21 +20,27 @@ export const rowStates = {
   setting: "Settings",
 } as const;
 
-/** A rotation says nothing of open sessions, or of a pooler that Holdfast does not know. */
+/**
+ * The wording is deliberately narrow. A rotation ends no open session, and does not reach a
+ * connection pooler that the secret does not list.
+ */
 export const retiredReason = "rotated at the addresses in its secret, or an expired token";
 
 export type RowState = keyof typeof rowStates;
 
-/** A value or credential that a leaver or a thief knows. */
+/** Describes one value or credential that a leaver or a thief knows. */
 export interface KnownItem {
   readonly name: string;
-  /** It is absent for what is no version of a secret. */
+  /** The line that accepts the item is `name@versionId`, or only the name if this is absent. */
   readonly versionId?: string | undefined;
-  /** The default is the secret's folder. */
+  /** The row is listed under this title, which defaults to the secret's folder. */
   readonly environment?: string | undefined;
   readonly state: RowState;
   readonly why: string;
-  /** Rotation set-up wrote the version, which holds nothing but these logins. */
+  /**
+   * If rotation set-up wrote the version, and it has no credential of its own, this names the
+   * rotated secrets that it refers to. The item closes when their rows are closed.
+   */
   readonly logins?: readonly string[] | undefined;
 }
 
@@ -36,69 +49,108 @@ export interface ChecklistRow {
   readonly Environment: string;
   readonly State: RowState;
   readonly Why: string;
-  /** A file of acceptances closes the row if it has all of these. */
+  /** A file of acceptances closes the row if the file contains all of these lines. */
   readonly Lines: readonly string[];
 }
 
 export interface Checklist {
-  /** The first sentence of the report, such as whether the leaver's access has ended. */
+  /** The report begins with this sentence, which says, for example, that access has ended. */
   readonly heading: string;
   readonly rows: readonly ChecklistRow[];
-  /** The number of rows in each state, if `rows` may have only some of them. */
+  /** Counts all rows by state. A report that may truncate `rows` sets this field. */
   readonly totals?: ReadonlyMap<RowState, number>;
   readonly acceptedBy: string | undefined;
-  /** The words that accept the open gaps. Some gaps cannot be accepted. */
+  /** The operator can give these names to accept open gaps. Some gaps cannot be accepted. */
   readonly gapLines: readonly string[];
-  /** The gaps that are accepted, each with the word that accepts it. */
+  /** For each accepted gap, `Name` is the acceptance and `What` describes the gap. */
   readonly acceptedGaps: readonly { readonly Name: string; readonly What: string }[];
-  /** Whether the leaver may still have access. */
+  /** This is true if the leaver may still have access. */
   readonly hasAccess?: boolean;
 }
 
-const order = Object.keys(rowStates);
+const displayOrder = Object.keys(rowStates);
+
+/**
+ * The item that comes first in this order gives a row its state and reason. An item that only waits
+ * for its login follows the other open items, because those need action on this row.
+ */
+const urgencyOrder = ["in-use", "replaced", "waits for login", "accepted", "retired", "setting"];
 
 export function isOpen({ State }: Pick<ChecklistRow, "State">): boolean {
   return State === "in-use" || State === "replaced";
 }
 
-/** One row for each name, sorted by state, environment and name. */
-export function rowsOf(
+/** Returns one row for each name, sorted by state, environment and name. */
+export function buildRows(
   items: readonly KnownItem[],
   acceptance: Acceptance,
 ): readonly ChecklistRow[] {
-  const byName = new Map<string, KnownItem[]>(items.map(({ name }) => [name, []]));
-  for (const item of items) byName.get(item.name)?.push(item);
-  const settled = (item: KnownItem): KnownItem[] => {
-    const { logins = [] } = item;
-    if (logins.length === 0) return [item];
-    const rows = logins.flatMap((name) => rowOf(byName.get(name) ?? [], acceptance));
-    const closed = rows.some(({ State }) => State === "accepted") ? "accepted" : "retired";
-    const why = `it closes with ${logins.join(", ")}`;
-    return [{ ...item, why, state: rows.some(isOpen) ? item.state : closed }];
-  };
-  const keyOf = ({ State, Environment, Name }: ChecklistRow): string =>
-    `${order.indexOf(State)} ${Environment} ${Name}`;
-  return [...byName.values()]
-    .flatMap((own) => rowOf(own.flatMap(settled), acceptance))
-    .sort((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1));
+  const itemsByName = groupBy(items, ({ name }) => name);
+  const rows = [...itemsByName.values()].flatMap((own) => {
+    const resolved = own.map((item) => closeWithLogins(item, itemsByName, acceptance));
+    return mergeIntoRow(resolved, acceptance) ?? [];
+  });
+  const sortKey = ({ State, Environment, Name }: ChecklistRow): string =>
+    `${displayOrder.indexOf(State)} ${Environment} ${Name}`;
+  return rows.sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1));
 }
 
-function rowOf(items: readonly KnownItem[], acceptance: Acceptance): ChecklistRow[] {
-  // A version that needs a person describes the row better than one that closes with its login.
-  const ranks = ["in-use", "replaced", "in-use with its login", "accepted", "retired", "setting"];
-  const rankOf = ({ state, logins }: KnownItem): number =>
-    ranks.indexOf(state === "in-use" && logins?.length ? "in-use with its login" : state);
-  const sorted = items.toSorted((one, other) => rankOf(one) - rankOf(other));
-  const [first] = sorted;
-  if (first === undefined) return [];
-  const { name: Name, state, why: Why } = first;
-  const open = sorted.filter((each) => isOpen({ State: each.state }));
-  const Lines = [...new Set(open.map(({ versionId }) => acceptanceLine(Name, versionId)))];
-  const Environment = items.find((each) => each.environment)?.environment ?? folderOf(Name);
-  const row = { Name, Environment, State: state, Why, Lines };
-  return [
-    isOpen(row) && acceptance.closes(Name, Lines, state) ? { ...row, State: "accepted" } : row,
-  ];
+/**
+ * Closes an item that only refers to logins, unless one of those logins has an open row. For
+ * example, a `DB_PASSWORD` with the value `{{holdfast:./LOGIN#password}}` closes with `LOGIN`.
+ */
+function closeWithLogins(
+  item: KnownItem,
+  itemsByName: ReadonlyMap<string, readonly KnownItem[]>,
+  acceptance: Acceptance,
+): KnownItem {
+  const { logins = [] } = item;
+  if (logins.length === 0) return item;
+  const loginRows = logins.flatMap(
+    (name) => mergeIntoRow(itemsByName.get(name) ?? [], acceptance) ?? [],
+  );
+  const why = `it closes with ${logins.join(", ")}`;
+  if (loginRows.some(isOpen)) return { ...item, why };
+  const isAccepted = loginRows.some(({ State }) => State === "accepted");
+  return { ...item, why, state: isAccepted ? "accepted" : "retired" };
+}
+
+/** Merges items that have the same name. Returns undefined if the list is empty. */
+function mergeIntoRow(
+  items: readonly KnownItem[],
+  acceptance: Acceptance,
+): ChecklistRow | undefined {
+  const sorted = items.toSorted((one, other) => urgencyRank(one) - urgencyRank(other));
+  const [mostUrgent] = sorted;
+  if (mostUrgent === undefined) return undefined;
+  const { name, state, why } = mostUrgent;
+  const openItems = sorted.filter((each) => isOpen({ State: each.state }));
+  const lines = [...new Set(openItems.map(({ versionId }) => acceptanceLine(name, versionId)))];
+  const isAccepted = isOpen({ State: state }) && acceptance.tryAcceptRow(name, lines, state);
+  return {
+    Name: name,
+    Environment: items.find((each) => each.environment)?.environment ?? folderOf(name),
+    State: isAccepted ? "accepted" : state,
+    Why: why,
+    Lines: lines,
+  };
+}
+
+function urgencyRank({ state, logins = [] }: KnownItem): number {
+  const waitsForLogin = state === "in-use" && logins.length > 0;
+  return urgencyOrder.indexOf(waitsForLogin ? "waits for login" : state);
+}
+
+/** Stands in for `Map.groupBy`, which Node.js 20 lacks. */
+function groupBy<Item>(items: readonly Item[], toKey: (item: Item) => string): Map<string, Item[]> {
+  const groups = new Map<string, Item[]>();
+  for (const item of items) {
+    const key = toKey(item);
+    const group = groups.get(key) ?? [];
+    group.push(item);
+    groups.set(key, group);
+  }
+  return groups;
 }
 
 export interface RowGroup {
@@ -108,53 +160,52 @@ export interface RowGroup {
 
 /** Groups the rows by state and environment. */
 export function groupsOf(rows: readonly ChecklistRow[]): readonly RowGroup[] {
-  const groups = new Map<string, ChecklistRow[]>();
-  for (const row of rows) {
-    const title = `${rowStates[row.State]}: ${row.Environment || "no folder"}`;
-    groups
-      .set(title, groups.get(title) ?? [])
-      .get(title)
-      ?.push(row);
-  }
+  const groups = groupBy(
+    rows,
+    (row) => `${rowStates[row.State]}: ${row.Environment || "no folder"}`,
+  );
   return [...groups].map(([title, own]) => ({ title, rows: own }));
 }
 
-/** Such as "3 open, 2 retired by Holdfast, 11 accepted by user/erika." */
+/** Returns a summary such as "3 open, 2 retired by Holdfast, 11 accepted by user/erika." */
 export function tallyOf({ rows, totals, acceptedBy }: Checklist, gaps: readonly string[]): string {
   const count = (state: RowState): number =>
     totals?.get(state) ?? rows.filter(({ State }) => State === state).length;
   const by = acceptedBy === undefined ? "" : ` by ${acceptedBy}`;
   const rest = gaps.length === 0 ? "" : ` The list is incomplete. Open gaps: ${gaps.length}.`;
-  return `${count("in-use") + count("replaced")} open, ${count("retired")} retired by Holdfast, ${count("accepted")} accepted${by}.${rest}`;
+  const open = count("in-use") + count("replaced");
+  return `${open} open, ${count("retired")} retired by Holdfast, ${count("accepted")} accepted${by}.${rest}`;
 }
 
+/** Returns whether nothing is left to do, which is what `--strict` requires. */
 export function isSettled({ rows, hasAccess }: Checklist, gaps: readonly string[]): boolean {
   return !rows.some(isOpen) && gaps.length === 0 && hasAccess !== true;
 }
 
-/** The row's lines for a file of acceptances, the first with its reason as a comment. */
-function linesOf({ Name, Why, Lines }: ChecklistRow): readonly string[] {
+/** Returns a row's lines for a file of acceptances. The first has the reason as a comment. */
+function formatRow({ Name, Why, Lines }: ChecklistRow): readonly string[] {
   const [first = acceptanceLine(Name), ...others] = Lines;
   return [`${first}  # ${Why}`, ...others];
 }
 
-/** The groups as a file of acceptances. A row is a comment unless it has lines and is `chosen`. */
+/**
+ * Formats the checklist as a file of acceptances. The file accepts the chosen rows and the gaps
+ * that are already accepted. All other rows appear as comments.
+ */
 export function listOf(
   { rows, acceptedGaps }: Checklist,
-  chosen: (row: ChecklistRow) => boolean,
+  isChosen: (row: ChecklistRow) => boolean,
 ): readonly string[] {
-  return [
-    ...groupsOf(rows).flatMap(({ title, rows: own }) => [
-      "",
-      `# ${title}`,
-      ...own.flatMap((row) =>
-        linesOf(row).map((line) => (row.Lines.length > 0 && chosen(row) ? line : `# ${line}`)),
-      ),
-    ]),
-    ...acceptedGaps.flatMap(({ Name, What }) => [
-      "",
-      "# Accepted gap",
-      `${acceptanceLine(Name)}  # ${What}`,
-    ]),
-  ];
+  const file: string[] = [];
+  for (const group of groupsOf(rows)) {
+    file.push("", `# ${group.title}`);
+    for (const row of group.rows) {
+      const isAccepted = row.Lines.length > 0 && isChosen(row);
+      for (const line of formatRow(row)) file.push(isAccepted ? line : `# ${line}`);
+    }
+  }
+  for (const { Name, What } of acceptedGaps) {
+    file.push("", "# Accepted gap", `${acceptanceLine(Name)}  # ${What}`);
+  }
+  return file;
 }

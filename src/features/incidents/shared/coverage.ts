@@ -1,10 +1,15 @@
-// The period in which the audit records that an inquiry has read are complete.
+// Tracks which audit records a report could not read, so that missing records are never mistaken
+// for a period in which nothing happened.
+//
+// For example, node n2 reports that it has deleted its records up to 1 March. The report then has a
+// gap, and claims to be complete only from 1 March. If the operator supplies an archive with the
+// deleted records of n2, the gap closes.
 import type { SummarizeAuditResponse } from "../../../generated/public-contract.ts";
 import type { Acceptance } from "./acceptance.ts";
 import type { ArchivedLog } from "../../../contract/audit-activity.ts";
 import { describeGap, type Gap } from "../../../contract/audit-gaps.ts";
 
-/** What is left to do once an archive has been read. */
+/** If a gap remains although an archive was read, its reason selects the advice to the operator. */
 const remedies: Readonly<Record<string, string>> = {
   rebuilt: "Check yourself that the archives cover every former node",
   unfinished: "Check yourself that --archive names the node's final audit directory",
@@ -15,41 +20,41 @@ export function isoTime(ms: number): string {
 }
 
 export class Coverage {
+  /** The requested period begins at this time. Zero means the start of the logs. */
   since = 0;
   readonly #startedAt = Date.now();
-  /** The time of each region's oldest record. */
+  /** Maps each region to the time of the oldest record that was read from it. */
   readonly #oldest = new Map<string, number>();
   #gaps: readonly Gap[] = [];
   #hasArchive = false;
 
   addPage(region: string, { missingRecords, oldestDate }: SummarizeAuditResponse): void {
+    // A gap without a node ID concerns the whole region.
     const defaults = { region, nodeId: "", reason: "", untilDate: 0 };
     this.#gaps = [...this.#gaps, ...missingRecords.map((each) => ({ ...defaults, ...each }))];
-    if (oldestDate !== undefined) this.#reach(region, oldestDate);
+    if (oldestDate !== undefined) this.#noteOldest(region, oldestDate);
   }
 
-  /** An archived log stands in for what its node lacks. No node's own damage is read again. */
-  addArchived({ region, nodeId, from, last, isCutShort }: ArchivedLog): void {
+  /** Closes the gaps whose missing records are in an archived log. */
+  addArchived(log: ArchivedLog): void {
     this.#hasArchive = true;
-    this.#reach(region, from);
+    this.#noteOldest(log.region, log.from);
     this.#gaps = this.#gaps.flatMap((gap) => {
-      // A rebuilt region does not know its former nodes, so no archive is provably complete.
-      if (gap.reason === "rebuilt" || gap.reason === "damage") return gap;
-      const isOwn = gap.region === region && [nodeId, ""].includes(gap.nodeId);
-      const { chainId, seq = 0 } = gap.last ?? last;
-      const isReached = chainId === last.chainId && seq <= last.seq;
-      if (!isOwn || !isReached || from >= gap.untilDate) return gap;
-      const lacksEnd = isCutShort === true && ["gone", "unfinished"].includes(gap.reason);
-      return lacksEnd ? { ...gap, reason: "unfinished" } : [];
+      if (!coversGap(log, gap)) return gap;
+      // If a removed node's log does not end with a shutdown, its last records may be missing.
+      const mayLackEnd = log.isCutShort === true && ["gone", "unfinished"].includes(gap.reason);
+      return mayLackEnd ? { ...gap, reason: "unfinished" } : [];
     });
   }
 
+  /** Returns the period in which all logs are complete, or undefined if no record was read. */
   get period(): Readonly<Record<"From" | "Until", string>> | undefined {
     if (this.#oldest.size === 0) return undefined;
     const starts = [...this.#oldest.values(), ...this.#gaps.map(({ untilDate }) => untilDate)];
     return { From: isoTime(Math.max(this.since, ...starts)), Until: isoTime(this.#startedAt) };
   }
 
+  /** Returns a message with advice for each gap that the operator has not accepted. */
   gaps(acceptance?: Acceptance): readonly string[] {
     const lines = this.#gaps.flatMap((each) => {
       const { region, nodeId } = each;
@@ -59,12 +64,25 @@ export class Coverage {
       const gap = `${describeGap(each)}.`;
       if (acceptance === undefined) return `${gap} ${remedy}, or choose a later period.`;
       const name = nodeId === "" ? region : `${region}:${nodeId}`;
-      return acceptance.takesGap(name, gap) ? [] : `${gap} ${remedy}, or use --accept ${name}.`;
+      return acceptance.tryAcceptGap(name, gap) ? [] : `${gap} ${remedy}, or use --accept ${name}.`;
     });
     return [...new Set(lines)];
   }
 
-  #reach(region: string, time: number): void {
+  #noteOldest(region: string, time: number): void {
     this.#oldest.set(region, Math.min(time, this.#oldest.get(region) ?? Infinity));
   }
+}
+
+function coversGap(log: ArchivedLog, gap: Gap): boolean {
+  // A rebuilt region does not know its former nodes, so no archive is provably complete.
+  if (gap.reason === "rebuilt") return false;
+  // Damage lies within the part of a log that the node has read, and the archive's reader skips
+  // that part.
+  if (gap.reason === "damage") return false;
+  const isSameSource =
+    gap.region === log.region && (gap.nodeId === "" || gap.nodeId === log.nodeId);
+  const { chainId, seq = 0 } = gap.last ?? log.last;
+  const reachesEndOfGap = chainId === log.last.chainId && seq <= log.last.seq;
+  return isSameSource && reachesEndOfGap && log.from < gap.untilDate;
 }

@@ -1,28 +1,46 @@
-// What a leaver created, from the audit log, as far as it still exists.
+// Lists what a leaver has created and offboarding does not remove, such as a token for `user/ci`.
+//
+// The audit log shows what was created, and a look-up shows whether it still exists. If the look-up
+// fails, the thing remains on the list, so that a missing permission never hides it. Each row has
+// the
+// command that removes the thing, if there is such a command.
 import type { LeftRotation } from "../../../generated/public-contract.ts";
 import { proposalSightings, valueReads, valueWrites } from "../../../contract/audit-activity.ts";
-import { codeOf, type Inquiry, type RegionActivity, type Row } from "./inquiry.ts";
+import { codeOf, nearestRegion, type Inquiry, type RegionActivity, type Row } from "./inquiry.ts";
 import { commandLine } from "../../../contract/commands/remedy.ts";
 
-/** What the regions know about who last configured something, which the audit log does not show. */
+/**
+ * A rotation or a leased secret runs as the principal who last configured it. The leaver's audit
+ * records do not show whether someone else has done so since, so the regions report that.
+ */
 export interface Configured {
-  /** The leaver's rotations, by region and secret. */
+  /** Holds the rotations that run as the leaver, by region and then by secret name. */
   readonly byRegion: Map<string, Map<string, LeftRotation>>;
-  /** The regions whose list may lack some, so that the audit log decides. */
+  /** These regions may have left some of the leaver's rotations out of `byRegion`. */
   readonly partial: Set<string>;
-  /** The primary region and name of each leased secret that runs as someone else. */
+  /** Has the entry `REGION NAME` for each leased secret that runs as someone else. */
   readonly takenOver: Set<string>;
 }
 
-/** Resolves to the command that removes it, or to undefined if it is gone. */
-type Removal = (
+interface Creation {
+  /** Names the secret, function or principal that the leaver's call acted on. */
+  readonly target: string;
+  /**
+   * Identifies a credential or a binding of the target. It is empty if the call created neither.
+   */
+  readonly id: string;
+  readonly region: string;
+}
+
+/** Returns the command that removes a creation, or undefined if the creation needs no row. */
+type LookUp = (
   inquiry: Inquiry,
-  created: { readonly target: string; readonly id: string; readonly region: string },
-  listed: Configured,
+  creation: Creation,
+  configured: Configured,
 ) => Promise<string | undefined>;
 
-/** What the caller cannot look up is taken to exist. */
-async function exists<Found>(lookUp: Promise<Found>, test: (found: Found) => boolean) {
+/** Applies `test` to a response. A failed call counts as true, unless its error is "not found". */
+async function mayExist<Found>(lookUp: Promise<Found>, test: (found: Found) => boolean) {
   try {
     return test(await lookUp);
   } catch (error) {
@@ -32,44 +50,55 @@ async function exists<Found>(lookUp: Promise<Found>, test: (found: Found) => boo
   }
 }
 
-const credential: Removal = async (inquiry, { target, id }) => {
-  const list = inquiry.call("", "ListCredentials", { principal: target });
-  const stays = await exists(list, (all) => all.credentials.some((each) => each.id === id));
-  // The role sessions that a credential has started outlive it.
+const lookUpCredential: LookUp = async (inquiry, { target, id }) => {
+  const list = inquiry.call(nearestRegion, "ListCredentials", { principal: target });
+  const remains = await mayExist(list, (all) => all.credentials.some((each) => each.id === id));
+  // Deleting a credential does not end the role sessions that were started with it.
   const ending = commandLine("access end-sessions", target);
-  return stays ? `${commandLine("access token delete", target, id)} && ${ending}` : undefined;
+  return remains ? `${commandLine("access token delete", target, id)} && ${ending}` : undefined;
 };
 
-const binding: Removal = async (inquiry, { target, id }) => {
-  let name = "PROVIDER";
-  const stays = await exists(inquiry.call("", "ListIdentityProviders", {}), (page) => {
-    const found = page.providers.find((each) =>
-      each.identities.some((one) => one.identityId === id),
-    );
-    name = found?.provider?.replace("provider/", "") ?? name;
-    return found !== undefined || page.nextToken !== undefined;
-  });
-  return stays ? commandLine("access provider unbind", name, target, { id }) : undefined;
+const lookUpBinding: LookUp = async (inquiry, { target, id }) => {
+  let provider = "PROVIDER";
+  const remains = await mayExist(
+    inquiry.call(nearestRegion, "ListIdentityProviders", {}),
+    (page) => {
+      const found = page.providers.find((each) =>
+        each.identities.some((one) => one.identityId === id),
+      );
+      provider = found?.provider?.replace("provider/", "") ?? provider;
+      // Only the first page is read, so the binding may be on a later one.
+      return found !== undefined || page.nextToken !== undefined;
+    },
+  );
+  return remains ? commandLine("access provider unbind", provider, target, { id }) : undefined;
 };
 
-/** Unlike DescribeSecret, this can be called in another region. Undefined if the call fails. */
-async function summaryOf(inquiry: Inquiry, region: string, name: string) {
+/**
+ * Returns a secret's metadata, or undefined if the call fails. DescribeSecret cannot be relayed to
+ * another region, so this calls CompareVersions with a version that does not exist.
+ */
+async function fetchSummary(inquiry: Inquiry, region: string, name: string) {
   const request = { versions: [{ name, versionId: "none" }] };
   const response = await inquiry.call(region, "CompareVersions", request).catch(() => undefined);
   return response?.versions[0];
 }
 
-const rotation: Removal = async (inquiry, { target, region }, { byRegion, partial }) => {
+const lookUpRotation: LookUp = async (inquiry, { target, region }, { byRegion, partial }) => {
   const cancel = commandLine("rotation cancel", target);
-  const found = await summaryOf(inquiry, region, target);
-  const { state, hasRotation, isDeleted, primaryRegion = "" } = found ?? {};
-  const listed = byRegion.get(primaryRegion);
-  if (state === "absent" || hasRotation === false || listed?.has(target)) return undefined;
-  // A list omits secrets that are scheduled for deletion, whose rotation a restore resumes.
-  if (isDeleted) {
+  const secret = await fetchSummary(inquiry, region, target);
+  if (secret?.state === "absent" || secret?.hasRotation === false) return undefined;
+  const primary = secret?.primaryRegion;
+  const reported = primary === undefined ? undefined : byRegion.get(primary);
+  // `listCreations` adds a row anyway for each rotation that a region has reported.
+  if (reported?.has(target)) return undefined;
+  // Regions do not report a secret that is scheduled for deletion, but restoring the secret would
+  // resume its rotation.
+  if (secret?.isDeleted) {
     return `${commandLine("secret restore", target)} && ${cancel} && ${commandLine("secret delete", target)}`;
   }
-  if (listed !== undefined && !partial.has(primaryRegion)) return undefined;
+  const isTakenOver = primary !== undefined && reported !== undefined && !partial.has(primary);
+  if (isTakenOver) return undefined;
   const takeOver = commandLine("secret rotate", target, { function: "FUNCTION" });
   inquiry.notes.add(
     `The rotation of ${target} may run as them. Check its value, and take it over: ${takeOver}`,
@@ -77,56 +106,64 @@ const rotation: Removal = async (inquiry, { target, region }, { byRegion, partia
   return cancel;
 };
 
-const rotationFunction: Removal = async (inquiry, { target, region }) => {
+const lookUpRotationFunction: LookUp = async (inquiry, { target, region }) => {
   const list = inquiry.call(region, "ListRotationFunctions", {});
-  const stays = await exists(list, (all) => all.functions.some(({ name }) => name === target));
-  return stays ? commandLine("rotation function delete", target) : undefined;
+  const remains = await mayExist(list, (all) => all.functions.some(({ name }) => name === target));
+  return remains ? commandLine("rotation function delete", target) : undefined;
 };
 
-const noCommand: Removal = () => Promise.resolve("");
-
-const leasedSecret = [
-  "leased secret (take it over with lease update)",
-  async (inquiry, { target, region }, { takenOver }) => {
-    const { state, primaryRegion } = (await summaryOf(inquiry, region, target)) ?? {};
-    const stays = state !== "absent" && !takenOver.has(`${primaryRegion} ${target}`);
-    return stays ? commandLine("lease update", target) : undefined;
-  },
-] satisfies [string, Removal];
-
-const kinds: Readonly<Record<string, readonly [kind: string, Removal]>> = {
-  CreateAccessKey: ["access key", credential],
-  CreateToken: ["token", credential],
-  BindIdentity: ["binding", binding],
-  CreateBackup: ["backup", noCommand],
-  RotateSecret: ["rotation", rotation],
-  RegisterRotationFunction: ["rotation function", rotationFunction],
-  CreateLeasedSecret: leasedSecret,
-  UpdateLeasedSecret: leasedSecret,
+const lookUpLeasedSecret: LookUp = async (inquiry, { target, region }, { takenOver }) => {
+  const { state, primaryRegion } = (await fetchSummary(inquiry, region, target)) ?? {};
+  const remains = state !== "absent" && !takenOver.has(`${primaryRegion} ${target}`);
+  return remains ? commandLine("lease update", target) : undefined;
 };
 
-/** Their own requests are among what is revoked. */
-const leavingNothing = [...valueReads, ...valueWrites, ...proposalSightings, "RequestAccess"];
+/** No single command undoes a backup or a change of access, so its row has an empty command. */
+const alwaysList: LookUp = () => Promise.resolve("");
 
-/** `names`: the leaver's own. */
-export async function creations(
+const leasedSecretKind = "leased secret (take it over with lease update)";
+
+const kindsByOperation: Readonly<Record<string, readonly [kind: string, LookUp]>> = {
+  CreateAccessKey: ["access key", lookUpCredential],
+  CreateToken: ["token", lookUpCredential],
+  BindIdentity: ["binding", lookUpBinding],
+  CreateBackup: ["backup", alwaysList],
+  RotateSecret: ["rotation", lookUpRotation],
+  RegisterRotationFunction: ["rotation function", lookUpRotationFunction],
+  CreateLeasedSecret: [leasedSecretKind, lookUpLeasedSecret],
+  UpdateLeasedSecret: [leasedSecretKind, lookUpLeasedSecret],
+};
+
+/**
+ * These operations leave nothing to remove. The values that a leaver saw have their own rows, and
+ * offboarding revokes their access requests.
+ */
+const ignoredOperations = [...valueReads, ...valueWrites, ...proposalSightings, "RequestAccess"];
+
+/** Skips what the leaver created for their own account, which offboarding disables. */
+export async function listCreations(
   inquiry: Inquiry,
   activities: readonly RegionActivity[],
-  names: ReadonlySet<string>,
-  listed: Configured,
+  leaverNames: ReadonlySet<string>,
+  configured: Configured,
 ): Promise<readonly Row[]> {
   const rows = new Map<string, Row>();
   for (const { operation = "", target, id = "", region } of activities) {
-    if (leavingNothing.includes(operation) || target === undefined || names.has(target)) continue;
-    const [Kind, removal] = kinds[operation] ?? [`access change (${operation})`, noCommand];
-    const Command = await removal(inquiry, { target, id, region }, listed);
+    if (ignoredOperations.includes(operation)) continue;
+    if (target === undefined || leaverNames.has(target)) continue;
+    const [Kind, lookUp] = kindsByOperation[operation] ?? [
+      `access change (${operation})`,
+      alwaysList,
+    ];
+    const Command = await lookUp(inquiry, { target, id, region }, configured);
     const Name = id === "" ? target : `${id} of ${target}`;
     if (Command !== undefined) rows.set(Kind + Name, { Kind, Name, Region: region, Command });
   }
-  for (const [Region, rotations] of listed.byRegion) {
+  for (const [Region, rotations] of configured.byRegion) {
     const check = Region === inquiry.nearest ? "Check" : `In ${Region}, check`;
     for (const [Name, { command }] of rotations) {
-      const [Kind, Command] = ["rotation", commandLine("rotation cancel", Name)];
+      const Kind = "rotation";
+      const Command = commandLine("rotation cancel", Name);
       rows.set(Kind + Name, { Kind, Name, Region, Command });
       inquiry.notes.add(
         `They configured the rotation of ${Name}. ${check} its value, and take it over: ${command}`,

@@ -1,49 +1,63 @@
-// Groups exposed secrets by the credential that they hold, so that each row is one thing to change.
+// Groups exposed secrets by the credential that they hold, so that each row of a report is one
+// thing to change. If `shop/prod/db#password` and `jobs/prod/DB_URL` contain the same password,
+// they form one group. A secret with two credentials can be in two groups.
+//
+// Credentials are compared by the digests that the server returns, so no value is needed here.
 import type { ValuePart } from "../../../generated/public-contract.ts";
 import { someOf } from "../../../base/text.ts";
 
 export interface Holder {
-  /** The parts of its current value that are known. Empty if they could not be compared. */
+  /** Lists the exposed parts of the secret's value. It is empty if they could not be compared. */
   readonly parts: readonly ValuePart[];
 }
 
 export interface Credential<Each> {
-  /** Several if the same secrets hold them all. */
+  /** Credentials that are in exactly the same secrets form one group with several digests. */
   readonly digests: readonly string[];
   readonly holders: readonly Each[];
 }
 
-/** In the order of each one's first holder. */
+/** Returns the groups in the order in which their first secrets appear in `holders`. */
 export function byCredential<Each extends Holder>(holders: readonly Each[]): Credential<Each>[] {
-  const places = new Map<string, Set<number>>();
-  for (const [at, { parts }] of holders.entries()) {
-    // A URL is known because its password is, and need not be changed separately.
-    const innermost = parts.filter(({ hasParts }) => hasParts !== true);
-    const digests = (innermost.length > 0 ? innermost : parts).map(({ digest = "" }) => digest);
-    for (const digest of digests.length > 0 ? digests : [` ${at}`]) {
-      places.set(digest, (places.get(digest) ?? new Set<number>()).add(at));
+  const holdersByDigest = new Map<string, Map<number, Each>>();
+  for (const [index, holder] of holders.entries()) {
+    // A secret without parts gets a unique placeholder for a digest, and so a group of its own.
+    const digests = holder.parts.length > 0 ? innermostDigests(holder.parts) : [` ${index}`];
+    for (const digest of digests) {
+      const byIndex = holdersByDigest.get(digest) ?? new Map<number, Each>();
+      byIndex.set(index, holder);
+      holdersByDigest.set(digest, byIndex);
     }
   }
   const groups = new Map<string, { digests: string[]; holders: Each[] }>();
-  for (const [digest, all] of places) {
-    const key = [...all].join();
-    const group = groups.get(key) ?? {
-      digests: [],
-      holders: [...all].flatMap((at) => holders[at] ?? []),
-    };
-    groups.set(key, group).get(key)?.digests.push(digest);
+  for (const [digest, byIndex] of holdersByDigest) {
+    const key = [...byIndex.keys()].join();
+    const group = groups.get(key) ?? { digests: [], holders: [...byIndex.values()] };
+    group.digests.push(digest);
+    groups.set(key, group);
   }
   return [...groups.values()];
 }
 
-/** Such as `shop/prod/db#password`, for each field of the secret that holds the credential. */
+/** If both a URL and the password in it are exposed, only the password counts as a credential. */
+function innermostDigests(parts: readonly ValuePart[]): string[] {
+  const innermost = parts.filter(({ hasParts }) => hasParts !== true);
+  return (innermost.length > 0 ? innermost : parts).map(partDigest);
+}
+
+/** Servers send a digest with every part. The field is optional only in the generated type. */
+export function partDigest({ digest = "" }: ValuePart): string {
+  return digest;
+}
+
+/** Names each field of a secret that holds one of the digests, such as `shop/prod/db#password`. */
 export function placesIn(
   name: string,
   parts: readonly ValuePart[],
   digests: readonly string[],
 ): string[] {
   const fields = parts
-    .filter(({ digest = "" }) => digests.includes(digest))
+    .filter((part) => digests.includes(partDigest(part)))
     .map(({ field }) => (field === undefined ? name : `${name}#${field}`));
   return fields.length === 0 ? [name] : [...new Set(fields)];
 }
@@ -53,4 +67,5 @@ export function formatNames(names: Iterable<string>): string {
   return someOf([...new Set(names)].sort(), 20);
 }
 
+/** Describes a new value that still shares some text with the exposed one. */
 export const unverified = "changed, not verified";

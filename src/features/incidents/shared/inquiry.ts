@@ -1,5 +1,11 @@
-// One question put to every region, for the command line and the console. It collects what could
-// not be covered, so that no report looks complete when it is not.
+// An inquiry makes the calls for one report in every region, for the command line or the console.
+//
+// The client is connected to one region, called the nearest. That region names the linked regions
+// in its response, and relays the calls to them through CallRegion.
+//
+// An inquiry records whatever it could not check, so that no report looks complete when it is not.
+// If `eu-west-1` is down, for example, the report has the results of the other regions, and a gap
+// that names `eu-west-1`.
 import { withAllLists } from "../../../base/message-shape.ts";
 import { messageShapes, type OperationMethods } from "../../../generated/public-contract.ts";
 import type { PublicOperationName } from "../../../contract/operations.ts";
@@ -20,13 +26,18 @@ type Method<Name extends PublicOperationName> = OperationMethods[Uncapitalize<Na
 type Request<Name extends PublicOperationName> = NonNullable<Parameters<Method<Name>>[0]>;
 export type Response<Name extends PublicOperationName> = Awaited<ReturnType<Method<Name>>>;
 
+/** Pass this in place of a region's name to call the nearest region, whose name may be unknown. */
+export const nearestRegion = "";
+
+const rateLimitRetries = { attempts: 10, stepMs: 100 };
+
 export interface InquiryOptions {
   /** Calls the nearest region. A failed call rejects with an error that has a `code`. */
   readonly call: (operation: PublicOperationName, request: never) => Promise<unknown>;
   readonly readArchive?: ((query: ArchiveQuery) => Promise<readonly ArchivedLog[]>) | undefined;
-  /** Leaves the other regions out. */
+  /** Restricts the inquiry to the nearest region. */
   readonly localOnly?: boolean | undefined;
-  /** Receives how many have been read so far. */
+  /** Receives the number of audit records or secrets that have been read so far. */
   readonly onProgress: (count: number, what: Counted) => void;
 }
 
@@ -35,14 +46,14 @@ export type Counted = "audit records" | "secrets";
 export type Row = Readonly<Record<string, string | number | boolean | readonly string[]>>;
 
 export interface Report {
-  /** `name` is the table's field in JSON. One without a title is only there. */
+  /** `name` is the table's key in JSON output. A table without a title appears only in JSON. */
   readonly tables: readonly { name: string; title?: string; rows: readonly Row[] }[];
   readonly policy?: object | undefined;
   readonly regions: readonly string[];
-  /** In which the audit logs that were read are complete. Absent if none was read. */
+  /** The audit logs are complete in this period. It is undefined if no record was read. */
   readonly period: Readonly<Record<"From" | "Until", string>> | undefined;
   readonly notes: readonly string[];
-  /** Its gaps are what was not checked or not done. */
+  /** Counts the findings, and lists as gaps whatever could not be checked or done. */
   readonly verdict: Verdict;
   readonly checklist?: Checklist;
 }
@@ -59,11 +70,12 @@ export function pause(ms: number): Promise<void> {
 
 export class Inquiry {
   readonly notes = new Set<string>();
+  /** Each problem becomes a gap in the report's verdict, whereas a note only informs. */
   readonly problems = new Set<string>();
-  /** The linked regions that `localOnly` leaves out. */
+  /** Names the linked regions that were skipped because of `localOnly`. */
   leftOut: readonly string[] = [];
   readonly #options: InquiryOptions;
-  /** The nearest first. Empty until it has responded. */
+  /** Lists the regions to call, the nearest first. It is empty until a response has named them. */
   #regions: readonly string[] = [];
   readonly #unreachable = new Set<string>();
   readonly #counts = { "audit records": 0, secrets: 0 };
@@ -73,11 +85,12 @@ export class Inquiry {
     this.#options = options;
   }
 
+  /** Returns the nearest region's name, or `nearestRegion` while the name is unknown. */
   get nearest(): string {
-    return this.#regions[0] ?? "";
+    return this.#regions[0] ?? nearestRegion;
   }
 
-  /** Waits out the rate limit. `region` is empty for the nearest, as long as that has no name. */
+  /** Calls an operation in one region, and retries if the rate limit rejects the call. */
   async call<Name extends PublicOperationName>(
     region: string,
     operation: Name,
@@ -87,19 +100,24 @@ export class Inquiry {
       try {
         return (await this.#send(region, operation, request)) as Response<Name>;
       } catch (error) {
-        if (codeOf(error) !== "rate_exceeded" || attempt === 10) throw error;
-        await pause(100 * attempt);
+        if (codeOf(error) !== "rate_exceeded" || attempt === rateLimitRetries.attempts) throw error;
+        await pause(rateLimitRetries.stepMs * attempt);
       }
     }
   }
 
-  /** Only a failure of the very first call is thrown. Later ones become problems of the report. */
+  /**
+   * Runs `work` for the nearest region, and then concurrently for all others that are reachable. A
+   * failed call becomes a gap. Only while no response has named the regions is the error thrown,
+   * because there is nothing to report yet.
+   */
   async inEachRegion(work: (region: string) => Promise<void>): Promise<void> {
     const attempt = (region: string) =>
       work(region).catch((error: unknown) => {
         if (this.#regions.length === 0) throw error;
         this.fail(region || this.nearest, error);
-        if (/unreachable|timed_out/.test(codeOf(error) ?? "")) this.#unreachable.add(region);
+        const code = codeOf(error);
+        if (code && /unreachable|timed_out/.test(code)) this.#unreachable.add(region);
       });
     await attempt(this.nearest);
     const others = this.#regions.slice(1).filter((each) => !this.#unreachable.has(each));
@@ -110,12 +128,13 @@ export class Inquiry {
     return this.#unreachable;
   }
 
-  /** Rethrows anything but the error of a call. */
+  /** Records a failed call as a gap. An error without a code is a bug, and is thrown again. */
   fail(subject: string, error: unknown): void {
-    if (codeOf(error) === undefined) throw error;
-    const isOlder = codeOf(error) === "unknown_operation";
+    const code = codeOf(error);
+    if (code === undefined) throw error;
+    const isOlder = code === "unknown_operation";
     const cause = isOlder ? "It runs an earlier release: upgrade it." : (error as Error).message;
-    const isLost = /unreachable|identities_differ/.test(codeOf(error) ?? "");
+    const isLost = /unreachable|identities_differ/.test(code);
     const advice =
       isLost && !this.#options.readArchive
         ? " If it is lost, add its audit log with --archive."
@@ -123,9 +142,11 @@ export class Inquiry {
     this.problems.add(`${subject}: ${cause}${advice}`);
   }
 
-  /** The matching activity in the audit logs of all nodes and regions. */
+  /** Returns the matching activity in the audit logs of all nodes and regions, oldest first. */
   async activities(request: Request<"SummarizeAudit">): Promise<readonly RegionActivity[]> {
     const rows = new Map<string, RegionActivity>();
+    // The responses say how to filter an archive, and which records the nodes have already counted.
+    // The filter stays empty if no region supplies one, and the archive is then not read.
     const query = { filter: "", counted: {} as Record<string, number> };
     this.#coverage.since = request.since ?? 0;
     await this.inEachRegion(async (named) => {
@@ -134,7 +155,7 @@ export class Inquiry {
       );
       for await (const page of pages) {
         const region = named || this.nearest;
-        for (const each of page.activities) merge(rows, region, each);
+        for (const each of page.activities) mergeActivity(rows, region, each);
         this.#notePage(region, page);
         for (const { chainId = "", seq = 0 } of page.reached) query.counted[chainId] = seq;
         query.filter = page.filter ?? "";
@@ -160,14 +181,11 @@ export class Inquiry {
   }
 
   async #send(region: string, operation: PublicOperationName, request: object): Promise<unknown> {
-    const { call, localOnly } = this.#options;
-    if (region === "" || region === this.nearest) {
+    const { call } = this.#options;
+    if (region === nearestRegion || region === this.nearest) {
       const response = await call(operation, request as never);
-      const { regions = [] } = response as { readonly regions?: readonly string[] };
-      // The `regions` of ListRegions are links, not names.
-      if (operation === "ListRegions" || this.nearest !== "") return response;
-      this.#regions = localOnly ? regions.slice(0, 1) : regions;
-      this.leftOut = regions.slice(this.#regions.length);
+      // ListRegions also has a field `regions`, but that one holds links instead of names.
+      if (operation !== "ListRegions") this.#learnRegions(response as object);
       return response;
     }
     const send = (relayed: object) =>
@@ -175,7 +193,17 @@ export class Inquiry {
     return callInRegion(send, region, operation, request as never);
   }
 
-  /** Access may have been revoked by now, so an unreadable archive must not lose the report. */
+  #learnRegions({ regions = [] }: { readonly regions?: readonly string[] }): void {
+    const areKnown = this.nearest !== nearestRegion;
+    if (areKnown) return;
+    this.#regions = this.#options.localOnly ? regions.slice(0, 1) : regions;
+    this.leftOut = regions.slice(this.#regions.length);
+  }
+
+  /**
+   * Adds the activity in the audit archive. An unreadable archive is only a gap, because an
+   * offboarding has already revoked access by now, and must still report what it revoked.
+   */
   async #addArchived(rows: Map<string, RegionActivity>, query: ArchiveQuery): Promise<void> {
     const { readArchive, localOnly } = this.#options;
     if (readArchive === undefined || query.filter === "") return;
@@ -184,7 +212,7 @@ export class Inquiry {
       return [];
     });
     for (const log of logs.filter(({ region }) => !localOnly || region === this.nearest)) {
-      for (const each of log.activities) merge(rows, log.region, each);
+      for (const each of log.activities) mergeActivity(rows, log.region, each);
       for (const gap of log.gaps) this.problems.add(gap);
       this.#coverage.addArchived(log);
       this.notes.add("An archive lacks the records after its node's last upload.");
@@ -193,6 +221,7 @@ export class Inquiry {
 
   #notePage(region: string, page: Response<"SummarizeAudit">): void {
     for (const { message = "" } of page.missingNodes) this.problems.add(`${region}: ${message}`);
+    // An entry that names a region concerns a formerly linked one, which `localOnly` excludes.
     const missingRecords = page.missingRecords.filter(
       (each) => !(this.#options.localOnly && each.region),
     );
@@ -200,13 +229,18 @@ export class Inquiry {
     this.advance("audit records", page.scanned ?? 0);
   }
 
+  /** Reports that `count` more audit records or secrets have been read. */
   advance(what: Counted, count: number): void {
     this.#counts[what] += count;
     this.#options.onProgress(this.#counts[what], what);
   }
 }
 
-function merge(rows: Map<string, RegionActivity>, region: string, activity: Activity): void {
+function mergeActivity(
+  rows: Map<string, RegionActivity>,
+  region: string,
+  activity: Activity,
+): void {
   const key = `${region} ${activityKey(activity)}`;
   const row = rows.get(key) ?? Object.assign({ region }, activity, { count: 0, lastDate: 0 });
   row.count += activity.count ?? 0;
@@ -214,6 +248,7 @@ function merge(rows: Map<string, RegionActivity>, region: string, activity: Acti
   rows.set(key, row);
 }
 
+/** Returns the error code of a failed call, or undefined if the error has no code. */
 export function codeOf(error: unknown): string | undefined {
   const code = error instanceof Error && "code" in error ? error.code : undefined;
   return typeof code === "string" ? code : undefined;
@@ -223,7 +258,10 @@ export function* batchesOf<Item>(items: readonly Item[], size: number): Generato
   for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
 }
 
-/** Every relayed call goes through here: an earlier release's response may lack a list. */
+/**
+ * Relays a call to another region. That region may run an earlier release whose response lacks
+ * newer list fields, so this adds them as empty lists. Use it for every relayed call.
+ */
 export async function callInRegion<Name extends PublicOperationName>(
   send: (relayed: Request<"CallRegion">) => Promise<Response<"CallRegion">>,
   region: string,

@@ -1,5 +1,15 @@
-// Finds the secrets that still hold something which a person has seen. Every region is checked,
-// because a secret may have moved, a replica may be behind, and a copy may be anywhere.
+// Finds the secrets that still hold something that a leaver has seen. No value leaves a server.
+//
+// 1. The audit log gives the sightings: the versions that the leaver has read or written.
+// 2. CompareVersions says whether each of those versions is still in use. It also returns a keyed
+//    digest of each part of the value, such as the password in a URL.
+// 3. FindCopies searches all current values for those digests.
+//
+// For example, Ann read `shop/dev/DB_URL`, which has since been replaced. Step 3 finds its old
+// password in `jobs/prod/db`, so that secret is exposed although she never read it.
+//
+// Every region is checked, because a secret may have moved, a replica may be behind, and a copy may
+// be anywhere. A stored value that cannot be compared or searched becomes a gap of the report.
 import type { ComparedVersion, ValuePart, SecretCopy } from "../../../generated/public-contract.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 import { type Acceptance, copySearch } from "./acceptance.ts";
@@ -9,20 +19,24 @@ import {
   valueReads,
   valueWrites,
 } from "../../../contract/audit-activity.ts";
-import { formatNames } from "./credentials.ts";
+import { formatNames, partDigest } from "./credentials.ts";
 import { batchesOf, type Inquiry, type RegionActivity } from "./inquiry.ts";
 
-/** A version that the person has seen. The target of a reference has an audit record of its own. */
+/**
+ * Describes a version that the leaver has seen. References need not be followed here, because
+ * resolving a reference is audited as a read of its target.
+ */
 export interface Sighting {
   readonly name: string;
   readonly versionId: string;
   readonly how: "read" | "written";
-  /** It was seen in a proposal that is not known to have been applied. */
+  /** This is true if the leaver saw the value in a proposal that may never have been applied. */
   readonly isProposed: boolean;
   readonly at: number;
   readonly region: string;
 }
 
+/** Describes a secret that still holds, or may hold, something that the leaver has seen. */
 export interface Exposure {
   readonly name: string;
   readonly state: keyof typeof exposedStates;
@@ -37,60 +51,67 @@ export interface Exposure {
 
 export type Compared = ComparedVersion & { readonly region: string };
 
+interface SeenPart {
+  readonly seen: Sighting;
+  readonly part: ValuePart;
+}
+
 export interface KnownValues {
-  /** Each region's result for each version that they have seen. */
+  /** Maps each sighting to the results of the regions that have compared it. */
   readonly compared: ReadonlyMap<Sighting, readonly Compared[]>;
-  /** What the search for copies has found. */
+  /** Lists every match of FindCopies, including matches in the secret that the leaver read. */
   readonly copies: readonly Exposure[];
-  /** The secrets of which they saw a version that no region can open. */
+  /** Names the secrets with a seen version that is missing or undecryptable in every region. */
   readonly gone: ReadonlySet<string>;
-  /** By name. */
+  /** Has the most urgent exposure of each secret, sorted by name. */
   readonly exposures: readonly Exposure[];
-  /** By digest: where that part was last seen. */
-  readonly sources: ReadonlyMap<string, readonly [Sighting, ValuePart]>;
-  /** The primary region of each rotated secret that they have seen. */
+  /** Maps the digest of a part to the place where the leaver saw that part. */
+  readonly sources: ReadonlyMap<string, SeenPart>;
+  /** Maps each seen secret that has a rotation to its primary region. */
   readonly rotated: ReadonlyMap<string, string>;
 }
 
-const urgency = Object.keys(exposedStates);
-/** What fits a call that is relayed to another region. */
-const maxDigests = 25_000;
+const urgencyOrder = Object.keys(exposedStates);
+const versionsPerCall = 100;
+/** More digests than this would not fit in a call that is relayed to another region. */
+const digestsPerCall = 25_000;
 
-export async function knownValues(
+const sightingOperations = new Set([...valueReads, ...valueWrites, ...proposalSightings]);
+const readingOperations = new Set([...valueReads, "GetProposal"]);
+
+export async function findKnownValues(
   inquiry: Inquiry,
   activities: readonly RegionActivity[],
   acceptance: Acceptance,
 ): Promise<KnownValues> {
   const search = new Search(inquiry, acceptance);
-  const applied = new Set(
-    activities.filter(({ operation }) => operation === "ApproveProposal").map(({ id }) => id),
-  );
-  await search.compare(activities.flatMap((each) => sightingIn(each, applied)));
+  await search.compare(listSightings(activities));
   await search.findCopies();
-  const { exposures, sources, rotated, compared, copies, unopened } = search;
-  return {
-    compared,
-    copies,
-    gone: unopened.gone,
-    exposures: [...exposures.keys()].sort().flatMap((key) => exposures.get(key) ?? []),
-    sources,
-    rotated,
-  };
+  return search.result();
 }
 
-function sightingIn(
-  { target: name = "", id, operation = "", ...rest }: RegionActivity,
-  applied: ReadonlySet<string | undefined>,
-): Sighting[] {
-  if (!id || ![...valueReads, ...valueWrites, ...proposalSightings].includes(operation)) return [];
-  const how = [...valueReads, "GetProposal"].includes(operation) ? "read" : "written";
-  const isProposed = proposalSightings.includes(operation) && !applied.has(`${name} ${id}`);
-  return [{ name, versionId: id, how, isProposed, at: rest.lastDate, region: rest.region }];
+function listSightings(activities: readonly RegionActivity[]): Sighting[] {
+  // The ID of an approval's activity is `NAME VERSION`, for the version that the approval wrote.
+  const approvals = activities.filter(({ operation }) => operation === "ApproveProposal");
+  const applied = new Set(approvals.map(({ id }) => id));
+  return activities.flatMap(({ target: name = "", id, operation, lastDate, region }) => {
+    if (!id || !operation || !sightingOperations.has(operation)) return [];
+    const how = readingOperations.has(operation) ? "read" : "written";
+    const isProposed = proposalSightings.includes(operation) && !applied.has(`${name} ${id}`);
+    return [{ name, versionId: id, how, isProposed, at: lastDate, region }];
+  });
 }
 
-/** Call it after the checklist is made, because the lines that close a row also accept its gap. */
-export function noteGone({ problems }: Inquiry, known: KnownValues, acceptance: Acceptance): void {
-  const gone = acceptance.remaining(known.gone, "a version that is gone");
+/**
+ * Adds a gap for the seen versions that are gone. Call this after the checklist's rows are built,
+ * because the `NAME@VERSION` lines that accept a secret's row also accept this gap.
+ */
+export function reportGoneVersions(
+  { problems }: Inquiry,
+  known: KnownValues,
+  acceptance: Acceptance,
+): void {
+  const gone = acceptance.applyToUnchecked(known.gone, "a version that is gone");
   if (gone.length > 0) {
     problems.add(
       `They saw a version that is gone or cannot be decrypted, so its value may still be in use: ${formatNames(gone)}. If it is replaced or was no credential, use --accept with its name or folder.`,
@@ -99,53 +120,75 @@ export function noteGone({ problems }: Inquiry, known: KnownValues, acceptance: 
 }
 
 class Search {
-  readonly exposures = new Map<string, Exposure>();
-  readonly sources = new Map<string, readonly [Sighting, ValuePart]>();
-  readonly compared = new Map<Sighting, Compared[]>();
-  readonly copies: Exposure[] = [];
-  readonly rotated = new Map<string, string>();
   readonly #inquiry: Inquiry;
   readonly #acceptance: Acceptance;
-  /** The key of each region's digests, and the digests under each key. */
-  readonly #keys = new Map<string, string | undefined>();
-  readonly #digests = new Map<string | undefined, Set<string>>();
-  /** By digest and name. */
-  readonly #seenIn = new Map<string, readonly [Sighting, ValuePart]>();
-  readonly unopened = { gone: new Set<string>(), closed: new Set<string>() };
+  /**
+   * The key is `NAME PRIMARY_REGION`, because two regions may have unrelated secrets of one name.
+   */
+  readonly #exposures = new Map<string, Exposure>();
+  readonly #sources = new Map<string, SeenPart>();
+  readonly #sourcesByDigestAndName = new Map<string, SeenPart>();
+  readonly #compared = new Map<Sighting, Compared[]>();
+  readonly #copies: Exposure[] = [];
+  readonly #rotated = new Map<string, string>();
+  /** A region can search only for digests that were made with the key that it uses itself. */
+  readonly #keyByRegion = new Map<string, string | undefined>();
+  readonly #digestsByKey = new Map<string | undefined, Set<string>>();
+  readonly #gone = new Set<string>();
+  /** Names the secrets with a seen version that the caller may not read in any region. */
+  readonly #unreadable = new Set<string>();
 
   constructor(inquiry: Inquiry, acceptance: Acceptance) {
     this.#acceptance = acceptance;
     this.#inquiry = inquiry;
   }
 
+  result(): KnownValues {
+    const sortedKeys = [...this.#exposures.keys()].sort();
+    return {
+      compared: this.#compared,
+      copies: this.#copies,
+      gone: this.#gone,
+      exposures: sortedKeys.flatMap((key) => this.#exposures.get(key) ?? []),
+      sources: this.#sources,
+      rotated: this.#rotated,
+    };
+  }
+
   async compare(sightings: readonly Sighting[]): Promise<void> {
-    const results = this.compared;
-    for (const each of sightings) results.set(each, []);
-    await this.#inquiry.inEachRegion(async (region) => {
-      for (const batch of batchesOf(sightings, 100)) {
-        const versions = batch.map(({ name, versionId, at }) => ({
-          name,
-          versionId,
-          seenDate: at,
-        }));
-        const compared = await this.#inquiry.call(region, "CompareVersions", {
-          versions,
-          withEvidence: true,
-        });
-        this.#keys.set(region, compared.digestKey);
-        for (const [at, seen] of batch.entries()) {
-          const version = compared.versions[at] ?? { parts: [], references: [] };
-          results.get(seen)?.push({ ...version, region });
-          this.#noteEvidence(seen, version, region);
-          if (!seen.isProposed || !version.isGone) this.#note(seen, version, compared.digestKey);
-        }
+    for (const each of sightings) this.#compared.set(each, []);
+    await this.#inquiry.inEachRegion((region) => this.#compareIn(region, sightings));
+    this.#classifyUnopened();
+  }
+
+  async #compareIn(region: string, sightings: readonly Sighting[]): Promise<void> {
+    for (const batch of batchesOf(sightings, versionsPerCall)) {
+      const request = {
+        versions: batch.map(({ name, versionId, at }) => ({ name, versionId, seenDate: at })),
+        withEvidence: true,
+      };
+      const { versions, digestKey } = await this.#inquiry.call(region, "CompareVersions", request);
+      this.#keyByRegion.set(region, digestKey);
+      for (const [index, seen] of batch.entries()) {
+        const version = versions[index] ?? { parts: [], references: [] };
+        this.#compared.get(seen)?.push({ ...version, region });
+        this.#addTokenOrProposal(seen, version, region);
+        const isOnlyProposed = seen.isProposed && version.isGone;
+        if (isOnlyProposed) continue;
+        this.#collectDigests(seen, version.parts, digestKey);
+        this.#addSeenVersion(seen, version);
       }
-    });
+    }
+  }
+
+  /** For each version that no region could read for the caller, records the reason. */
+  #classifyUnopened(): void {
     const unapplied = new Set<string>();
-    for (const [seen, versions] of results) {
+    for (const [seen, versions] of this.#compared) {
       if (versions.some(({ isOpened }) => isOpened)) continue;
-      const gone = seen.isProposed ? unapplied : this.unopened.gone;
-      (versions.every(({ isGone }) => isGone) ? gone : this.unopened.closed).add(seen.name);
+      if (!versions.every(({ isGone }) => isGone)) this.#unreadable.add(seen.name);
+      else if (seen.isProposed) unapplied.add(seen.name);
+      else this.#gone.add(seen.name);
     }
     if (unapplied.size === 0) return;
     this.#inquiry.notes.add(
@@ -153,77 +196,71 @@ class Search {
     );
   }
 
-  #note(seen: Sighting, version: ComparedVersion, key: string | undefined): void {
-    const digests = this.#digests.get(key) ?? new Set();
-    this.#digests.set(key, digests);
-    for (const part of version.parts) {
-      digests.add(part.digest ?? "");
-      const digest = part.digest ?? "";
-      this.#seenIn.set(`${digest} ${seen.name}`, [seen, part]);
-      this.sources.set(digest, [seen, part]);
+  #collectDigests(seen: Sighting, parts: readonly ValuePart[], key: string | undefined): void {
+    const digests = this.#digestsByKey.get(key) ?? new Set();
+    this.#digestsByKey.set(key, digests);
+    for (const part of parts) {
+      const digest = partDigest(part);
+      digests.add(digest);
+      this.#sourcesByDigestAndName.set(`${digest} ${seen.name}`, { seen, part });
+      this.#sources.set(digest, { seen, part });
     }
-    if (version.hasRotation) this.rotated.set(seen.name, version.primaryRegion ?? "");
-    const state = version.isUnverified ? "unverified" : (version.state as Exposure["state"]);
-    this.#add({ name: seen.name, state, secret: version, seen, parts: [] });
   }
 
-  #noteEvidence(
-    seen: Sighting,
-    { evidence, primaryRegion }: ComparedVersion,
-    region: string,
-  ): void {
+  #addSeenVersion(seen: Sighting, version: ComparedVersion): void {
+    const { hasRotation, primaryRegion } = version;
+    if (hasRotation && primaryRegion !== undefined) this.#rotated.set(seen.name, primaryRegion);
+    const state = version.isUnverified ? "unverified" : version.state;
+    if (!isExposedState(state)) return;
+    this.#addExposure({ name: seen.name, state, secret: version, seen, parts: [] });
+  }
+
+  /** A working Holdfast token or a pending proposal is exposed whatever the secret holds now. */
+  #addTokenOrProposal(seen: Sighting, version: ComparedVersion, region: string): void {
+    const { evidence, primaryRegion = region } = version;
     if (!evidence?.hasWorkingToken && !evidence?.isProposed) return;
-    // A rotation of the secret would end neither.
-    const secret = { primaryRegion: primaryRegion ?? region };
-    this.#add({
-      name: seen.name,
-      state: evidence.isProposed ? "proposal" : "token",
-      secret,
-      seen,
-      parts: [],
-    });
+    const state = evidence.isProposed ? "proposal" : "token";
+    // `hasRotation` is left out, because rotating the secret ends neither a token nor a proposal.
+    this.#addExposure({ name: seen.name, state, secret: { primaryRegion }, seen, parts: [] });
   }
 
-  #add(exposure: Exposure): void {
-    const rank = ({ state }: Exposure): number => urgency.indexOf(state);
-    if (rank(exposure) < 0) return;
+  /** Keeps the most urgent exposure of each secret, together with the parts of all the others. */
+  #addExposure(exposure: Exposure): void {
     const key = [exposure.name, exposure.secret.primaryRegion].join(" ");
-    const known = this.exposures.get(key) ?? exposure;
-    const parts = [...new Set([...known.parts, ...exposure.parts])];
-    this.exposures.set(key, { ...(rank(exposure) <= rank(known) ? exposure : known), parts });
-  }
-
-  /** A secret that still holds a part is a better source than one that was changed. */
-  #preferSource(name: string, parts: readonly ValuePart[]): void {
-    for (const { digest = "" } of parts) {
-      const own = this.#seenIn.get(`${digest} ${name}`);
-      if (own !== undefined) this.sources.set(digest, own);
-    }
+    const earlier = this.#exposures.get(key) ?? exposure;
+    const rank = ({ state }: Exposure): number => urgencyOrder.indexOf(state);
+    const mostUrgent = rank(exposure) <= rank(earlier) ? exposure : earlier;
+    const parts = [...new Set([...earlier.parts, ...exposure.parts])];
+    this.#exposures.set(key, { ...mostUrgent, parts });
   }
 
   async findCopies(): Promise<void> {
-    const closed = this.#acceptance.remaining(this.unopened.closed, "not searched for copies");
-    if (closed.length > 0) {
-      this.#noteUnsearched(
-        `Copies were not searched, because you may not read ${formatNames(closed)}.`,
+    const unreadable = this.#acceptance.applyToUnchecked(
+      this.#unreadable,
+      "not searched for copies",
+    );
+    if (unreadable.length > 0) {
+      this.#reportSearchGap(
+        `Copies were not searched, because you may not read ${formatNames(unreadable)}.`,
       );
     }
-    if (new Set(this.#keys.values()).size > 1) {
-      this.#noteUnsearched(
+    if (new Set(this.#keyByRegion.values()).size > 1) {
+      this.#reportSearchGap(
         "Copies between regions were not searched, because they have no common key. Upgrade them, or try again.",
       );
     }
     await this.#inquiry.inEachRegion(async (region) => {
-      const digestKey = this.#keys.get(region);
+      const digestKey = this.#keyByRegion.get(region);
       if (digestKey === undefined) return;
-      for (const digests of batchesOf([...(this.#digests.get(digestKey) ?? [])], maxDigests)) {
+      const wanted = [...(this.#digestsByKey.get(digestKey) ?? [])];
+      for (const digests of batchesOf(wanted, digestsPerCall)) {
         await this.#searchIn(region, { digestKey, digests });
       }
     });
   }
 
-  #noteUnsearched(gap: string): void {
-    if (this.#acceptance.takesGap(copySearch, gap)) return;
+  #reportSearchGap(gap: string): void {
+    if (this.#acceptance.tryAcceptGap(copySearch, gap)) return;
     this.#inquiry.problems.add(gap);
     this.#inquiry.notes.add(
       `If you have checked for copies in another way, use --accept ${copySearch}.`,
@@ -242,27 +279,48 @@ class Search {
     for await (const page of pages) {
       inquiry.advance("secrets", page.scanned ?? 0);
       undecryptable.push(
-        ...this.#acceptance.remainingGaps(page.undecryptable, "cannot be decrypted"),
+        ...this.#acceptance.applyToUncheckedWithoutRows(page.undecryptable, "cannot be decrypted"),
       );
       if (page.isPartial === true) {
-        this.#noteUnsearched("Copies were not searched in the secrets that you may not read.");
+        this.#reportSearchGap("Copies were not searched in the secrets that you may not read.");
       }
-      for (const { name = "", parts: all, ...secret } of page.copies) {
-        const sensitive = all.filter(({ isPlain }) => isPlain !== true);
-        const parts = sensitive.length > 0 ? sensitive : all;
-        this.#preferSource(name, parts);
-        const [seen] = this.sources.get(parts.at(-1)?.digest ?? "") ?? [];
-        const held = secret.isPrevious ? "previous" : seen?.name === name ? "partial" : "copy";
-        const state = sensitive.length === 0 ? "plain" : held;
-        if (seen === undefined) continue;
-        const copy = { name, state, secret, seen, parts } as const;
-        this.#add(copy);
-        this.copies.push(copy);
-      }
+      for (const copy of page.copies) this.#addCopy(copy);
     }
     if (undecryptable.length === 0) return;
-    this.#noteUnsearched(
+    this.#reportSearchGap(
       `${region}: These cannot be decrypted, and may hold a copy: ${formatNames(undecryptable)}.`,
     );
   }
+
+  #addCopy({ name = "", parts: matches, ...secret }: SecretCopy): void {
+    const sensitive = matches.filter(({ isPlain }) => isPlain !== true);
+    const parts = sensitive.length > 0 ? sensitive : matches;
+    this.#preferAsSource(name, parts);
+    const lastPart = parts.at(-1);
+    const seen = lastPart && this.#sources.get(partDigest(lastPart))?.seen;
+    if (seen === undefined) return;
+    let state: Exposure["state"] = "copy";
+    if (sensitive.length === 0) state = "plain";
+    else if (secret.isPrevious) state = "previous";
+    else if (seen.name === name) state = "partial";
+    const copy = { name, state, secret, seen, parts };
+    this.#addExposure(copy);
+    this.#copies.push(copy);
+  }
+
+  /**
+   * The leaver may have seen one password in several secrets. If the secret `name` is among them
+   * and still holds the password, the report names that secret as the place where they saw it.
+   */
+  #preferAsSource(name: string, parts: readonly ValuePart[]): void {
+    for (const digest of parts.map(partDigest)) {
+      const source = this.#sourcesByDigestAndName.get(`${digest} ${name}`);
+      if (source !== undefined) this.#sources.set(digest, source);
+    }
+  }
+}
+
+/** Returns false for `replaced`, `absent`, and any state that only a later release knows. */
+export function isExposedState(state: string | undefined): state is Exposure["state"] {
+  return state !== undefined && urgencyOrder.includes(state);
 }

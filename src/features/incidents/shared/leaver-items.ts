@@ -1,137 +1,201 @@
-// Turns what a leaver has seen, as the regions judge it, into the items of a checklist.
+// Gives each version that a leaver has seen its state on the checklist, from what all regions say
+// about the version. Each copy in another secret becomes an item too.
+//
+// A version is "retired" only on evidence that its credential no longer works. Without such
+// evidence it is "in-use" if any region still uses it, and otherwise "replaced". For example, an
+// API key that was overwritten in `us-east-1` is in use while a lagging replica still serves it.
 import { exposedStates } from "../../../contract/audit-activity.ts";
 import { isoTime } from "./coverage.ts";
-import type { Sighting, KnownValues, Compared, Exposure } from "./known-values.ts";
-import type { VersionEvidence, AuditRecord } from "../../../generated/public-contract.ts";
-import { codeOf, Inquiry } from "./inquiry.ts";
+import {
+  isExposedState,
+  type Sighting,
+  type KnownValues,
+  type Compared,
+  type Exposure,
+} from "./known-values.ts";
+import type { AuditRecord } from "../../../generated/public-contract.ts";
+import { codeOf, nearestRegion, type Inquiry } from "./inquiry.ts";
 import { type KnownItem, retiredReason } from "./checklist.ts";
 import { setupVersionPrefix } from "../../rotation/shared/setup-version.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 
 export interface LeaseState {
-  /** The leased secrets of which they still hold a login. */
+  /** Names the leased secrets of which the leaver still holds a login. */
   readonly held: ReadonlySet<string>;
-  /** The regions that have listed or revoked their logins, with none stuck at a database. */
+  /** These regions have listed or revoked the leaver's logins, and report no failed removal. */
   readonly confirmed: ReadonlySet<string>;
 }
 
 type Judgement = Pick<KnownItem, "state" | "why">;
 
-export async function leaverItems(
+/** Holds what Holdfast knows about the credentials that it issues itself. */
+interface Issued {
+  readonly leases: LeaseState;
+  /** The audit log of `tokenRegion` shows that it created the tokens with these IDs. */
+  readonly tokenIds: readonly string[];
+  readonly tokenRegion: string;
+}
+
+export async function judgeKnownValues(
   inquiry: Inquiry,
   { compared, copies }: KnownValues,
   leases: LeaseState,
 ): Promise<readonly KnownItem[]> {
-  const all = [...compared.values()].flat();
-  const issued = all.some(({ evidence }) => evidence?.absentTokenId)
-    ? await issuedTokens(inquiry)
-    : [];
-  const isEnded = ({ region, evidence }: Compared): boolean =>
-    region === inquiry.nearest && issued.includes(evidence?.absentTokenId ?? "");
-  const seenItems = [...compared].flatMap(([seen, versions]): KnownItem[] => {
-    const evidence = versions.flatMap((each) => each.evidence ?? []);
-    if (evidence.some(({ kind }) => kind === "definition")) return [];
-    const { state, why } =
-      ownCredential(seen, versions, { leases, isEnded }) ?? storedCredential(seen, versions);
-    const { name, versionId, how, at } = seen;
-    const environment = evidence.find((each) => each.environment)?.environment;
-    const logins = evidence.flatMap((each) => each.logins);
-    const when = `${how} on ${isoTime(at).slice(0, 10)}`;
-    return [
-      { name, versionId, environment, logins: [...new Set(logins)], state, why: `${when}; ${why}` },
-    ];
-  });
-  return [...seenItems, ...copyItems(copies, seenItems)];
+  const results = [...compared.values()].flat();
+  const hasAbsentToken = results.some(({ evidence }) => evidence?.absentTokenId);
+  const tokenIds = hasAbsentToken ? await fetchIssuedTokenIds(inquiry) : [];
+  const issued = { leases, tokenIds, tokenRegion: inquiry.nearest };
+  const seenItems = [...compared].flatMap(
+    ([seen, versions]) => judgeSighting(seen, versions, issued) ?? [],
+  );
+  return [...seenItems, ...judgeCopies(copies, seenItems)];
 }
 
-/** A version that they have seen is no copy, nor is a secret that is in use a copy of itself. */
-function copyItems(
+/** Returns undefined for an environment's definition, which holds only names. */
+function judgeSighting(
+  seen: Sighting,
+  versions: readonly Compared[],
+  issued: Issued,
+): KnownItem | undefined {
+  const evidence = versions.flatMap((each) => each.evidence ?? []);
+  if (evidence.some(({ kind }) => kind === "definition")) return undefined;
+  const { state, why } = judgeTokenOrLease(seen, versions, issued) ?? judgeValue(seen, versions);
+  const day = isoTime(seen.at).slice(0, 10);
+  return {
+    name: seen.name,
+    versionId: seen.versionId,
+    environment: evidence.find((each) => each.environment)?.environment,
+    logins: [...new Set(evidence.flatMap((each) => each.logins))],
+    state,
+    why: `${seen.how} on ${day}; ${why}`,
+  };
+}
+
+/**
+ * The search for copies also matches the secrets that the leaver read. Such a match is skipped if
+ * its version already has an item, or if it only repeats that the secret is still in use.
+ */
+function judgeCopies(
   copies: readonly Exposure[],
   seenItems: readonly KnownItem[],
 ): readonly KnownItem[] {
-  const inUse = new Set(seenItems.flatMap(({ name, state }) => (state === "in-use" ? name : [])));
+  const inUse = new Set(
+    seenItems.filter(({ state }) => state === "in-use").map(({ name }) => name),
+  );
   const judged = new Set(seenItems.map(({ name, versionId }) => `${name} ${versionId}`));
   return copies
     .filter(({ name, secret }) => !judged.has(`${name} ${secret.versionId}`))
-    .filter(({ name, seen }) => !inUse.has(name) || seen.name !== name)
-    .map(({ name, state, secret: { versionId = "current", environment, isDeleted }, seen }) => ({
-      name,
-      versionId,
-      environment,
-      state: state === "plain" ? "setting" : isDeleted ? "replaced" : "in-use",
-      why: `it holds something that they saw in ${seen.name}`,
-    }));
+    .filter(({ name, seen }) => !(seen.name === name && inUse.has(name)))
+    .map(judgeCopy);
 }
 
-/** Judges a token or a lease, of which Holdfast is the issuer. */
-function ownCredential(
+function judgeCopy({ name, state, secret, seen }: Exposure): KnownItem {
+  const openState = secret.isDeleted ? "replaced" : "in-use";
+  return {
+    name,
+    // A server of an earlier release does not name the version in which it found the copy.
+    versionId: secret.versionId ?? "current",
+    environment: secret.environment,
+    state: state === "plain" ? "setting" : openState,
+    why: `it holds something that they saw in ${seen.name}`,
+  };
+}
+
+/** Judges a leased login, or a working or deleted Holdfast token. Otherwise returns undefined. */
+function judgeTokenOrLease(
   { name }: Sighting,
   versions: readonly Compared[],
-  {
-    leases,
-    isEnded,
-  }: { readonly leases: LeaseState; readonly isEnded: (each: Compared) => boolean },
+  issued: Issued,
 ): Judgement | undefined {
   if (versions.some(({ evidence }) => evidence?.hasWorkingToken)) {
     return { state: "in-use", why: `${exposedStates.token}; delete it` };
   }
-  if (versions.some(isEnded)) return { state: "retired", why: "the token is deleted" };
+  if (versions.some((each) => isDeletedToken(each, issued))) {
+    return { state: "retired", why: "the token is deleted" };
+  }
   const lease = versions.find(({ evidence }) => evidence?.kind === "lease");
   if (lease === undefined) return undefined;
-  return leases.confirmed.has(lease.primaryRegion ?? "") && !leases.held.has(name)
+  const { confirmed, held } = issued.leases;
+  const isConfirmed = lease.primaryRegion !== undefined && confirmed.has(lease.primaryRegion);
+  return isConfirmed && !held.has(name)
     ? { state: "retired", why: "they hold no leased login" }
     : { state: "in-use", why: "a leased login that may still work" };
 }
 
-function storedCredential(
-  { isProposed, versionId }: Sighting,
-  versions: readonly Compared[],
-): Judgement {
-  const has = (test: (evidence: VersionEvidence) => unknown): boolean =>
-    versions.some(({ evidence }) => evidence && test(evidence));
-  if (has(({ kind }) => kind === "setting")) return { state: "setting", why: "marked as plain" };
-  if (has(({ isRetired }) => isRetired)) return { state: "retired", why: retiredReason };
-  if (has((each) => each.isProposed)) return { state: "in-use", why: exposedStates.proposal };
+/**
+ * A token that a region does not know may belong to another deployment, and still work there. The
+ * token counts as deleted only if the same region's audit log shows its creation.
+ */
+function isDeletedToken({ region, evidence }: Compared, issued: Issued): boolean {
+  const id = evidence?.absentTokenId;
+  return id !== undefined && region === issued.tokenRegion && issued.tokenIds.includes(id);
+}
+
+function judgeValue(seen: Sighting, versions: readonly Compared[]): Judgement {
+  const evidence = versions.flatMap((each) => each.evidence ?? []);
+  if (evidence.some((each) => each.kind === "setting")) {
+    return { state: "setting", why: "marked as plain" };
+  }
+  if (evidence.some((each) => each.isRetired)) return { state: "retired", why: retiredReason };
+  if (evidence.some((each) => each.isProposed)) {
+    return { state: "in-use", why: exposedStates.proposal };
+  }
   if (versions.length === 0) return { state: "in-use", why: "no region has compared it" };
-  if (isProposed && versions.every(({ isGone }) => isGone)) {
+  if (seen.isProposed && versions.every(({ isGone }) => isGone)) {
     return {
       state: "replaced",
       why: "a proposal that was not applied, whose value may be stored anyway",
     };
   }
+  return judgeUnretired(seen, versions);
+}
+
+/** Decides between "in-use" and "replaced", and explains why the version is not retired. */
+function judgeUnretired({ versionId }: Sighting, versions: readonly Compared[]): Judgement {
   const live = versions.filter(({ state, isDeleted }) => state !== "absent" && !isDeleted);
-  const [use] = live.flatMap(useOf);
-  const doubts = versions.flatMap(doubtOf).slice(0, 1);
-  if (versionId.startsWith(setupVersionPrefix) && !versions.some(({ isOpened }) => isOpened)) {
-    doubts.push("rotation set-up wrote it, and the proof needs values that you may not read");
-  } else if (use === exposedStates.current) return { state: "in-use", why: use };
-  const why = [use ?? (live.length === 0 ? "deleted" : "no longer current"), ...doubts].join("; ");
-  return { state: use === undefined ? "replaced" : "in-use", why };
+  const use = live.map(describeUse).find((each) => each !== undefined);
+  const isUnreadSetup =
+    versionId.startsWith(setupVersionPrefix) && !versions.some(({ isOpened }) => isOpened);
+  if (use === exposedStates.current && !isUnreadSetup) return { state: "in-use", why: use };
+
+  const reasons = [use ?? (live.length === 0 ? "deleted" : "no longer current")];
+  const doubt = versions.map(describeDoubt).find((each) => each !== undefined);
+  if (doubt !== undefined) reasons.push(doubt);
+  if (isUnreadSetup) {
+    reasons.push("rotation set-up wrote it, and the proof needs values that you may not read");
+  }
+  return { state: use === undefined ? "replaced" : "in-use", why: reasons.join("; ") };
 }
 
-/** Two keys of one issuer often share a prefix, so shared text does not show that one is in use. */
-function useOf({ state = "", evidence, isUnverified }: Compared): string[] {
-  if (evidence?.isCurrent) return [exposedStates.current];
-  if (isUnverified || ["replaced", "plain"].includes(state)) return [];
-  return [(exposedStates as Record<string, string>)[state] ?? exposedStates.unknown];
+/** Says how one region still uses the version, or returns undefined if it does not. */
+function describeUse({ state, evidence, isUnverified }: Compared): string | undefined {
+  if (evidence?.isCurrent) return exposedStates.current;
+  // `isUnverified` means that the old and the new value share some text. That does not show that
+  // the old one is in use, because keys of one issuer often share a prefix such as `sk_live_`.
+  if (isUnverified || state === "replaced" || state === "plain") return undefined;
+  return isExposedState(state) ? exposedStates[state] : exposedStates.unknown;
 }
 
-function doubtOf({ evidence, isUnverified, state, region }: Compared): string[] {
+/** Says why one region could not show that the version is retired, if a reason is known. */
+function describeDoubt({ evidence, isUnverified, state, region }: Compared): string | undefined {
   if (evidence === undefined) {
-    return state === "denied" ? [] : [`${region} runs an earlier release`];
+    return state === "denied" ? undefined : `${region} runs an earlier release`;
   }
-  if (evidence.isRetirable) return [`${evidence.why}; --rotate can close it`];
+  if (evidence.isRetirable) return `${evidence.why}; --rotate can close it`;
   if (evidence.absentTokenId) {
-    return ["this region's audit log does not show that it issued the token"];
+    return "this region's audit log does not show that it issued the token";
   }
-  return [evidence.why ?? (isUnverified ? "the current value shares text with it" : [])].flat();
+  return evidence.why ?? (isUnverified ? "the current value shares text with it" : undefined);
 }
 
-/** A token that a region lacks may be another deployment's, unless its creation is audited. */
-async function issuedTokens(inquiry: Inquiry): Promise<readonly string[]> {
+/**
+ * Returns the IDs of the tokens that the nearest region has created. If the search fails, the list
+ * is short, which is safe: the rows of the missing tokens stay open.
+ */
+async function fetchIssuedTokenIds(inquiry: Inquiry): Promise<readonly string[]> {
   const ids: string[] = [];
   const pages = pagesOf((nextToken) =>
-    inquiry.call("", "SearchAudit", { action: "CreateToken", nextToken }),
+    inquiry.call(nearestRegion, "SearchAudit", { action: "CreateToken", nextToken }),
   );
   try {
     for await (const { records } of pages) ids.push(...records.flatMap(tokenIdIn));

@@ -1,17 +1,53 @@
-// Offboards a person in every region. Access ends first, so the audit logs that are read afterwards
-// have every value that they saw.
+// Offboards a leaver in every region, for `access offboard` and the console.
+//
+// 1. Revoke their access, and then read the audit logs. In this order, the leaver cannot read a
+//    value after the logs have been searched.
+// 2. Find out which of the values that they saw, and of the things that they created, still exist.
+// 3. Build the checklist, and apply the operator's acceptances.
+// 4. With `--rotate`, start rotations. Their rows close only in a later run, which has the proof.
+//
+// The report has two results. The verdict counts what is still found in Holdfast, and the checklist
+// lists what may still work anywhere. A Stripe key that was overwritten is no longer a finding of
+// the verdict, but its row stays open. ../DESIGN.md has a worked case.
 import { leftOutNote } from "../../../contract/sensitive.ts";
 import { Acceptance, acceptedPerCall } from "./acceptance.ts";
 import { exposedStates } from "../../../contract/audit-activity.ts";
-import type { Inquiry, RegionActivity, Report, Row } from "./inquiry.ts";
-import { isoTime } from "./coverage.ts";
-import { byCredential, placesIn, formatNames, type Credential } from "./credentials.ts";
-import { knownValues, type Exposure, type KnownValues, noteGone } from "./known-values.ts";
-import { creations } from "./creations.ts";
+import {
+  nearestRegion,
+  type Inquiry,
+  type RegionActivity,
+  type Report,
+  type Row,
+} from "./inquiry.ts";
+import { byCredential, formatNames } from "./credentials.ts";
+import {
+  findKnownValues,
+  type Exposure,
+  type KnownValues,
+  reportGoneVersions,
+} from "./known-values.ts";
+import { listCreations } from "./creations.ts";
 import { rotateExposed } from "./rotate-exposed.ts";
-import { noFindings, recordAcceptances, revoke, type Findings } from "./revoke-leaver.ts";
-import { type ChecklistRow, isOpen, rowsOf, type Checklist, type KnownItem } from "./checklist.ts";
-import { leaverItems } from "./leaver-items.ts";
+import {
+  emptyRevocation,
+  recordAcceptances,
+  revoke,
+  type RevocationResult,
+} from "./revoke-leaver.ts";
+import {
+  type ChecklistRow,
+  isOpen,
+  buildRows,
+  type Checklist,
+  type KnownItem,
+} from "./checklist.ts";
+import { judgeKnownValues } from "./leaver-items.ts";
+import {
+  formatCredential,
+  formatLeasedLogin,
+  formatSecret,
+  type ReportedExposure,
+} from "./leaver-tables.ts";
 
 export interface OffboardOptions {
   readonly dryRun?: boolean | undefined;
@@ -26,60 +62,52 @@ export async function offboard(
   who: string,
   options: OffboardOptions,
 ): Promise<Report> {
-  const { dryRun, since } = options;
-  const names = new Set([who]);
+  const { dryRun } = options;
   const acceptance = new Acceptance(options.accept);
-  const found = noFindings(names);
-  let activities: readonly RegionActivity[] = [];
-  for (const name of names) {
-    await revoke(inquiry, found, {
-      who: name,
-      dryRun,
-      accepted: acceptance.names?.slice(0, acceptedPerCall),
-    });
-    const own = await inquiry.activities({ who: name, since, view: "exposure" });
-    activities = activities.concat(own);
-    if (name !== who || found.isRecorded) continue;
-    for (const alias of await formerAliases(inquiry, who, own)) names.add(alias);
+  const { found, activities } = await revokeAndReadAudit(inquiry, who, acceptance, options);
+  if (!found.isKnown && activities.length === 0) {
+    inquiry.problems.add(describeUnknownName(who, found, options));
   }
-  if (!found.isKnown && activities.length === 0) inquiry.problems.add(unknown(who, found, options));
   await recordAcceptances(inquiry, who, acceptance.names);
-  const known = await knownValues(inquiry, activities, acceptance);
-  const left = [
-    ...found.remaining.values(),
-    ...(await creations(inquiry, activities, names, found.configured)),
-  ];
-  const rows = rowsOf(await itemsOf(inquiry, { found, known, left }, options), acceptance);
-  noteGone(inquiry, known, acceptance);
-  const exposures: Rotated[] = [];
-  for (const exposure of withoutSettings(inquiry, known.exposures, options)) {
-    if (isAccepted(acceptance, exposure)) continue;
+
+  const known = await findKnownValues(inquiry, activities, acceptance);
+  const created = await listCreations(inquiry, activities, found.names, found.configured);
+  const leftBehind = [...found.remaining.values(), ...created];
+  const seenItems = await listSeenItems(inquiry, found, known, options);
+  const rows = buildRows([...seenItems, ...leftBehind.map(toCreatedItem)], acceptance);
+  reportGoneVersions(inquiry, known, acceptance);
+
+  const exposures: ReportedExposure[] = [];
+  for (const exposure of leaveOutSettings(inquiry, known.exposures, options)) {
+    if (tryAcceptExposure(acceptance, exposure)) continue;
     const rotation = await rotateExposed(inquiry, exposure, found.configured, options);
     exposures.push({ ...exposure, rotation });
   }
-  for (const each of unretired(known, rows)) {
+  for (const each of findRetirableLogins(known, rows)) {
     await rotateExposed(inquiry, each, found.configured, options);
   }
-  await doubtEarlierReleases(inquiry, found, known, acceptance);
+  await reportUncheckedRedis(inquiry, found, known, acceptance);
+
   const logins = [...found.logins.values()];
   const credentials = [
-    ...logins.map(loginRow),
-    ...byCredential(exposures).map((each) => credentialRow(each, known)),
+    ...logins.map(formatLeasedLogin),
+    ...byCredential(exposures).map((each) => formatCredential(each, known)),
   ];
   const revoked = [...found.revoked.values()];
-  const remaining = left.filter(
-    ({ Name, Kind }) => !acceptance.takesFinding(String(Name), String(Kind)),
+  const remaining = leftBehind.filter(
+    ({ Name, Kind }) => !acceptance.tryAcceptFinding(String(Name), String(Kind)),
   );
   const tables = [
     { name: "Revoked", title: dryRun ? "Would be revoked" : "Revoked", rows: revoked },
     { name: "Remaining", title: "Created by them, and not removed", rows: remaining },
     { name: "Credentials", rows: credentials },
-    { name: "Secrets", rows: [...logins, ...exposures.map(secretRow)] },
+    { name: "Secrets", rows: [...logins, ...exposures.map(formatSecret)] },
   ];
   const findings = (dryRun ? revoked.length : 0) + remaining.length + credentials.length;
   const report = inquiry.report(tables, findings, acceptance);
-  const [{ acceptedBy }, { acceptedGaps, gapLines }] = [found, acceptance];
-  const access = accessOf(who, found, {
+  const { acceptedBy } = found;
+  const { acceptedGaps, gapLines } = acceptance;
+  const access = describeAccess(who, found, {
     ...options,
     regions: report.regions,
     leftOut: inquiry.leftOut,
@@ -90,9 +118,35 @@ export async function offboard(
   };
 }
 
-function accessOf(
+/**
+ * Revokes access and reads the audit logs under each of the leaver's names. A person of an identity
+ * provider has at least two names: a subject and an email address.
+ */
+async function revokeAndReadAudit(
+  inquiry: Inquiry,
   who: string,
-  { revoked, mayHaveAccess, isKnown }: Findings,
+  acceptance: Acceptance,
+  { dryRun, since }: OffboardOptions,
+): Promise<{ found: RevocationResult; activities: readonly RegionActivity[] }> {
+  const found = emptyRevocation(new Set([who]));
+  const accepted = acceptance.names?.slice(0, acceptedPerCall);
+  let activities: readonly RegionActivity[] = [];
+  // The first pass adds the aliases to `found.names`, and the loop then visits them too.
+  for (const name of found.names) {
+    await revoke(inquiry, found, { who: name, dryRun, accepted });
+    const own = await inquiry.activities({ who: name, since, view: "exposure" });
+    activities = activities.concat(own);
+    if (name === who && !found.isRecorded) {
+      for (const alias of await findAuditedAliases(inquiry, who, own)) found.names.add(alias);
+    }
+  }
+  return { found, activities };
+}
+
+/** Writes the checklist's heading, which says that access has ended only if every region agrees. */
+function describeAccess(
+  who: string,
+  { revoked, mayHaveAccess, isKnown }: RevocationResult,
   { dryRun, regions, leftOut }: OffboardOptions & Record<"regions" | "leftOut", readonly string[]>,
 ): Pick<Checklist, "heading" | "hasAccess"> {
   if (leftOut.length > 0) {
@@ -116,59 +170,69 @@ function accessOf(
   };
 }
 
-async function itemsOf(
+async function listSeenItems(
   inquiry: Inquiry,
-  { found, known, left }: { found: Findings; known: KnownValues; left: readonly Row[] },
+  { logins, stuckLeases }: RevocationResult,
+  known: KnownValues,
   { includePlain }: OffboardOptions,
 ): Promise<readonly KnownItem[]> {
-  const seen = await leaverItems(inquiry, known, {
-    held: new Set([...found.logins.values()].map(({ Name }) => String(Name))),
-    confirmed: new Set(
-      [...found.stuckLeases].flatMap(([region, isStuck]) => (isStuck ? [] : region)),
-    ),
-  });
-  const created = left.map(({ Name, Kind }): KnownItem => ({
+  const held = new Set([...logins.values()].map(({ Name }) => Name));
+  const confirmed = new Set([...stuckLeases.keys()].filter((region) => !stuckLeases.get(region)));
+  const items = await judgeKnownValues(inquiry, known, { held, confirmed });
+  if (!includePlain) return items;
+  return items.map((item) => (item.state === "setting" ? { ...item, state: "in-use" } : item));
+}
+
+function toCreatedItem({ Name, Kind }: Row): KnownItem {
+  return {
     name: String(Name),
     versionId: "created",
     environment: "created by them",
     state: "in-use",
     why: `their ${String(Kind)}`,
-  }));
-  const isCounted = ({ state }: KnownItem): boolean => includePlain === true && state === "setting";
-  return [
-    ...seen.map((each): KnownItem => (isCounted(each) ? { ...each, state: "in-use" } : each)),
-    ...created,
-  ];
+  };
 }
 
-/** The open logins that look replaced, and that only a further rotation can prove to be retired. */
-function unretired(
+/**
+ * Returns the logins that are no longer exposed, but whose open row a rotation could close. For
+ * example, a password that was overwritten by hand may still work at its database.
+ */
+function findRetirableLogins(
   { compared, exposures }: KnownValues,
   rows: readonly ChecklistRow[],
 ): Exposure[] {
-  const names = new Set(rows.filter(isOpen).map(({ Name }) => Name));
+  const candidates = new Set(rows.filter(isOpen).map(({ Name }) => Name));
+  // `offboard` has already dealt with the exposed secrets, and must not rotate them again.
   for (const { name, secret, state } of exposures) {
-    if (secret.hasRotation && state !== "plain") names.delete(name);
+    if (secret.hasRotation && state !== "plain") candidates.delete(name);
   }
-  return [...compared].flatMap(([seen, versions]): Exposure[] => {
+  const retirable: Exposure[] = [];
+  for (const [seen, versions] of compared) {
     const secret = versions.find(({ evidence }) => evidence?.isRetirable);
-    const { name } = seen;
-    return secret && names.delete(name)
-      ? [{ name, state: "unverified", secret, seen, parts: [] }]
-      : [];
-  });
+    if (secret === undefined || !candidates.has(seen.name)) continue;
+    candidates.delete(seen.name);
+    retirable.push({ name: seen.name, state: "unverified", secret, seen, parts: [] });
+  }
+  return retirable;
 }
 
-/** A version that is lost or may not be checked is both a gap and a row. */
-function isAccepted(acceptance: Acceptance, { name, state }: Exposure): boolean {
+/**
+ * The operator normally names a secret twice to accept both its gap and its finding. If the finding
+ * only says that a version could not be checked, it repeats the gap, so once is enough.
+ */
+function tryAcceptExposure(acceptance: Acceptance, { name, state }: Exposure): boolean {
   return state === "unknown" || state === "denied"
-    ? acceptance.takes(name, exposedStates[state])
-    : acceptance.takesFinding(name, exposedStates[state]);
+    ? acceptance.tryAccept(name, exposedStates[state])
+    : acceptance.tryAcceptFinding(name, exposedStates[state]);
 }
 
-async function doubtEarlierReleases(
+/**
+ * Releases before 0.6.0 report a Redis password as replaced after one rotation, although it still
+ * works. This adds a gap for the secrets that such a region may have judged wrongly.
+ */
+async function reportUncheckedRedis(
   inquiry: Inquiry,
-  { earlierReleases }: Findings,
+  { earlierReleases }: RevocationResult,
   { rotated, exposures }: KnownValues,
   acceptance: Acceptance,
 ): Promise<void> {
@@ -180,7 +244,7 @@ async function doubtEarlierReleases(
     if (!earlierReleases.has(region) || listed.has(name)) continue;
     if (await mayBeRedis(inquiry, region, name)) doubted.push(name);
   }
-  const names = acceptance.remaining(doubted, "a previous password was not checked");
+  const names = acceptance.applyToUnchecked(doubted, "a previous password was not checked");
   if (names.length === 0) return;
   const orAccept = earlierReleases.has(inquiry.nearest)
     ? ""
@@ -190,14 +254,19 @@ async function doubtEarlierReleases(
   );
 }
 
-/** Another region's secrets cannot be described from here. */
+/** DescribeSecret cannot be relayed, so any secret of another region may be a Redis login. */
 async function mayBeRedis(inquiry: Inquiry, region: string, secretId: string): Promise<boolean> {
   if (region !== inquiry.nearest) return true;
   const secret = await inquiry.call(region, "DescribeSecret", { secretId }).catch(() => undefined);
-  return secret === undefined || /redis|valkey/i.test(secret.rotationLambdaArn ?? "");
+  if (secret === undefined) return true;
+  return secret.rotationLambdaArn !== undefined && /redis|valkey/i.test(secret.rotationLambdaArn);
 }
 
-function unknown(who: string, { unmatched }: Findings, { dryRun }: OffboardOptions): string {
+function describeUnknownName(
+  who: string,
+  { unmatched }: RevocationResult,
+  { dryRun }: OffboardOptions,
+): string {
   if (unmatched === undefined) {
     return `No grant, request or audit record names ${who}. Check the spelling.`;
   }
@@ -205,10 +274,13 @@ function unknown(who: string, { unmatched }: Findings, { dryRun }: OffboardOptio
 }
 
 /**
- * A person who has not signed in since release 0.3.0 has no record, so their other name comes from
- * the audit log. That release replaced some characters of an address, which may make it another's.
+ * Finds a person's subject and email address in their audit records. The server cannot supply these
+ * aliases for someone who last signed in under release 0.3.0, which kept no record of people.
+ *
+ * That release also replaced some characters of an address, so the audited address may be someone
+ * else's. The address is therefore skipped if it belongs to a recorded person.
  */
-async function formerAliases(
+async function findAuditedAliases(
   inquiry: Inquiry,
   who: string,
   activities: readonly RegionActivity[],
@@ -216,70 +288,30 @@ async function formerAliases(
   const prefix = /^[^:/]+:person\//.exec(who)?.[0];
   const { person = "", personName } = activities.findLast((each) => each.personName) ?? {};
   if (prefix === undefined || personName === undefined) return [];
-  const [subject = "", address = ""] = [person.slice(person.indexOf("#") + 1), personName].map(
-    (name) => prefix + name,
-  );
+  // The audit log names a person as `ISSUER#SUBJECT`.
+  const subject = prefix + person.slice(person.indexOf("#") + 1);
+  const address = prefix + personName;
   const isNew = (name: string): boolean => name.toLowerCase() !== who.toLowerCase();
   if (!isNew(address)) return [subject].filter(isNew);
-  const { isRecorded } = await inquiry.call("", "Offboard", { who: address, dryRun: true });
+  const { isRecorded } = await inquiry.call(nearestRegion, "Offboard", {
+    who: address,
+    dryRun: true,
+  });
   return (isRecorded ? [subject] : [subject, address]).filter(isNew);
 }
 
-/** Each mark that was made by hand is named, because the leaver may have made it. */
-function withoutSettings(
+/**
+ * Leaves settings out of the findings, and adds a note about them. The note names the secrets that
+ * were marked as plain by hand, because the leaver could have marked one to hide it.
+ */
+function leaveOutSettings(
   inquiry: Inquiry,
   exposures: readonly Exposure[],
   { includePlain = false }: OffboardOptions,
 ): readonly Exposure[] {
   const plain = includePlain ? [] : exposures.filter(({ state }) => state === "plain");
   if (plain.length === 0) return exposures;
-  inquiry.notes.add(
-    leftOutNote(
-      plain.length,
-      plain.filter(({ secret }) => !secret.hasAutoMark).map(({ name }) => name),
-    ),
-  );
+  const markedByHand = plain.filter(({ secret }) => !secret.hasAutoMark).map(({ name }) => name);
+  inquiry.notes.add(leftOutNote(plain.length, markedByHand));
   return exposures.filter(({ state }) => state !== "plain");
-}
-
-type Rotated = Exposure & { readonly rotation: string };
-
-function secretRow({ name, secret, state, seen, rotation: Rotation }: Rotated): Row {
-  return {
-    Name: name,
-    Region: secret.primaryRegion ?? seen.region,
-    Knows: exposedStates[state],
-    How: seen.how,
-    When: isoTime(seen.at),
-    Rotation,
-    Seen: seen.name,
-  };
-}
-
-function credentialRow({ digests, holders }: Credential<Rotated>, { sources }: KnownValues): Row {
-  const known = digests.map((digest) => sources.get(digest)).filter((each) => each !== undefined);
-  const sightings =
-    known.length > 0 ? known.map(([seen]) => seen) : holders.map(({ seen }) => seen);
-  const places = known.flatMap(([{ name }, part]) => placesIn(name, [part], digests));
-  const isSpread = new Set(holders.map(({ secret }) => secret.primaryRegion)).size > 1;
-  const noteOf = ({ state, secret }: Rotated): string => {
-    const isUsual = ["current", "partial", "copy"].includes(state);
-    const notes = [isSpread && secret.primaryRegion, !isUsual && exposedStates[state]];
-    return notes.some(Boolean) ? ` (${notes.filter(Boolean).join("; ")})` : "";
-  };
-  const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];
-  return {
-    Seen: distinct(places.length > 0 ? places : sightings.map(({ name }) => name)),
-    How: distinct(sightings.map(({ how }) => how)),
-    When: isoTime(Math.max(...sightings.map(({ at }) => at))),
-    StillIn: holders.flatMap((each) =>
-      placesIn(each.name, each.parts, digests).map((place) => place + noteOf(each)),
-    ),
-    Rotation: distinct(holders.map(({ rotation: state }) => state)),
-  };
-}
-
-function loginRow({ Name = "", Knows = "", Rotation = "" }: Row): Row {
-  const [Seen, StillIn] = [[String(Name)], [String(Knows)]];
-  return { Seen, How: ["read"], When: "", StillIn, Rotation: [String(Rotation)] };
 }

@@ -1,11 +1,19 @@
-// Who can read a secret, who has read it, and which permissions a principal really uses.
-import { batchesOf, type Inquiry, type RegionActivity, type Report, type Row } from "./inquiry.ts";
+// Builds three reports: who can read a secret, who has read it, and which permissions a principal
+// really uses.
+import {
+  batchesOf,
+  nearestRegion,
+  type Inquiry,
+  type RegionActivity,
+  type Report,
+  type Row,
+} from "./inquiry.ts";
 import { isoTime } from "./coverage.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 
 export async function whoCan(inquiry: Inquiry, secretId: string, action?: string): Promise<Report> {
   const rows = new Map<string, Row & { readonly Regions: string[] }>();
-  // An ARN is valid in one region only.
+  // An ARN is valid in one region only, so later calls use the name from the first response.
   let named = secretId;
   await inquiry.inEachRegion(async (region) => {
     const pages = pagesOf((nextToken) =>
@@ -39,13 +47,17 @@ export async function whoCan(inquiry: Inquiry, secretId: string, action?: string
   return inquiry.report([{ name: "Access", title, rows: sorted }], rows.size);
 }
 
-/** A reader that fetches the current version and then the previous one is not stale. */
+/**
+ * Reads within this interval count as one fetch, so that a program that reads the current version
+ * and then the previous one is not reported as stale.
+ */
 const togetherMs = 10_000;
 
 export async function readers(inquiry: Inquiry, secretId: string, since: number): Promise<Report> {
-  const described = await inquiry.call("", "DescribeSecret", { secretId });
+  const described = await inquiry.call(nearestRegion, "DescribeSecret", { secretId });
   const { name = "", versionIdsToStages, lastChangedDate = Infinity } = described;
-  // The record of `run` has no version of the environment, so its time decides.
+  // A read of a whole environment is audited without a version ID. Such a read counts as current if
+  // it happened after the last change.
   const isCurrent = ({ id, lastDate }: RegionActivity) =>
     id === undefined ? lastDate > lastChangedDate : versionIdsToStages[id]?.includes("AWSCURRENT");
   if (name.endsWith("/")) {
@@ -54,7 +66,9 @@ export async function readers(inquiry: Inquiry, secretId: string, since: number)
   const byPerson = new Map<string, RegionActivity[]>();
   for (const read of await inquiry.activities({ secretName: name, since })) {
     const { person = "" } = read;
-    if (!byPerson.get(person)?.push(read)) byPerson.set(person, [read]);
+    const reads = byPerson.get(person) ?? [];
+    reads.push(read);
+    byPerson.set(person, reads);
   }
   const rows = [...byPerson].flatMap(([person, reads]) =>
     reads.slice(-1).map((last) => ({
@@ -72,7 +86,7 @@ export async function readers(inquiry: Inquiry, secretId: string, since: number)
 }
 
 export async function suggest(inquiry: Inquiry, who: string, since: number): Promise<Report> {
-  const { statements } = await inquiry.call("", "TracePermissions", { who });
+  const { statements } = await inquiry.call(nearestRegion, "TracePermissions", { who });
   const unused = new Set(statements.map(({ name = "" }) => name));
   const activities = await inquiry.activities({ who, since, view: "calls" });
   const resources = new Map<string, Set<string>>();
@@ -95,20 +109,22 @@ export async function suggest(inquiry: Inquiry, who: string, since: number): Pro
       ? `${who} made no call that needs a permission.`
       : "The policy has none of the conditions and Deny statements that apply today. Keep those.",
   );
-  // A replay cannot repeat a call that depended on its time, such as one through a stand-in.
+  // TracePermissions evaluates past calls as if they were made now, so it can miss a statement that
+  // applied only then, such as during a failover. A statement therefore also counts as used if an
+  // audit record names it.
   const recorded = new Set(activities.map(({ id }) => id));
   const rows = [...unused]
     .filter((name) => !recorded.has(name.replace(/^policy (\S+) of \S+ statement/, "identity $1")))
     .map((Statement) => ({ Statement }));
-  const policy = resources.size === 0 ? undefined : policyOf(resources);
+  const policy = resources.size === 0 ? undefined : buildPolicy(resources);
   return {
     ...inquiry.report([{ name: "Unused", title: "Never used", rows }], rows.length),
     policy,
   };
 }
 
-/** One statement for the actions that have the same resources. */
-function policyOf(resources: ReadonlyMap<string, ReadonlySet<string>>): object {
+/** Builds a policy in which actions with the same resources share one statement. */
+function buildPolicy(resources: ReadonlyMap<string, ReadonlySet<string>>): object {
   const statements = new Map<string, { Effect: string; Action: string[]; Resource: string[] }>();
   for (const [action, arns] of [...resources].sort()) {
     const Resource = arns.has("*") ? ["*"] : [...arns].sort();

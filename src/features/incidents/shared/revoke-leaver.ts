@@ -1,34 +1,59 @@
 // Ends a leaver's access in every region, and collects what each region reports.
+//
+// Among regions that share identities, one is the source and the others follow it. A follower
+// responds with `isPending` until the source's revocations have reached it. The client retries for
+// three seconds, and then tells the follower to revoke the access itself. So Ann loses her access
+// in `eu-west-1` even while its source `us-east-1` is down.
+//
+// If any region does not confirm that the access has ended, the report has a gap.
 import type { Holding, LeftRotation } from "../../../generated/public-contract.ts";
 import { Acceptance, unrecordedAcceptance, acceptedPerCall } from "./acceptance.ts";
-import { pause, type Inquiry, type Response, type Row, batchesOf } from "./inquiry.ts";
+import {
+  nearestRegion,
+  pause,
+  type Inquiry,
+  type Response,
+  type Row,
+  batchesOf,
+} from "./inquiry.ts";
 import type { Configured } from "./creations.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
-/** How long a follower may take to receive the revocations, before it makes them itself. */
+/** The client waits this long for the revocations to reach a follower. */
 const replication = { attempts: 12, intervalMs: 250 };
 
-export interface Findings {
-  /** The person's names. More are added while they are being offboarded. */
+export type LeasedLoginRow = Readonly<
+  Record<"Name" | "Region" | "Knows" | "How" | "When" | "Rotation", string>
+>;
+
+/** Merges the responses to Offboard, from all regions and for all of the leaver's names. */
+export interface RevocationResult {
+  /** Begins with the name that the operator gave. Aliases are added as they are found. */
   readonly names: Set<string>;
   readonly revoked: Map<string, Row>;
+  /** Lists what the leaver created and Offboard does not remove, such as webhooks. */
   readonly remaining: Map<string, Row>;
-  /** In a dry run: the leased secrets of which they hold a login. */
-  readonly logins: Map<string, Row>;
+  /** Lists the leased secrets of which the leaver holds a login. Only a dry run reports them. */
+  readonly logins: Map<string, LeasedLoginRow>;
   readonly configured: Configured;
-  /** The regions that run a release before 0.6.0. */
+  /** Names the regions that run a release before 0.6.0. */
   readonly earlierReleases: Set<string>;
-  /** Whether a database may still have one of their leased logins, by region. */
+  /** Says for each region that responded whether it failed to remove a leased login. */
   readonly stuckLeases: Map<string, boolean>;
-  /** Whether a region has failed to confirm that their access has ended. */
+  /** This is true if some region has not confirmed that the leaver's access has ended. */
   mayHaveAccess?: boolean;
   acceptedBy?: string | undefined;
+  /** This is true if some region knows the leaver as a principal, a person or a requester. */
   isKnown: boolean;
+  /** This is true if some region has a record of the person's sign-in. */
   isRecorded: boolean;
+  /**
+   * If the name matches no person, this is the server's message, which may suggest another name.
+   */
   unmatched?: string | undefined;
 }
 
-export function noFindings(names: Set<string>): Findings {
+export function emptyRevocation(names: Set<string>): RevocationResult {
   return {
     names,
     revoked: new Map(),
@@ -42,14 +67,17 @@ export function noFindings(names: Set<string>): Findings {
   };
 }
 
+interface RevokeRequest {
+  readonly who: string;
+  readonly dryRun: boolean | undefined;
+  readonly accepted: Acceptance["names"];
+}
+
+/** Revokes the access of one of the leaver's names, and adds the responses to `found`. */
 export async function revoke(
   inquiry: Inquiry,
-  found: Findings,
-  request: {
-    readonly who: string;
-    readonly dryRun: boolean | undefined;
-    readonly accepted: Acceptance["names"];
-  },
+  found: RevocationResult,
+  request: RevokeRequest,
 ): Promise<void> {
   const pending = new Set<string>();
   const send = async (named: string, more: { readonly withoutSource?: true } = {}) => {
@@ -59,21 +87,16 @@ export async function revoke(
         found.mayHaveAccess = true;
         throw error;
       });
-    const Region = named || inquiry.nearest;
-    noteFindings(found, Region, response);
-    // An address can pass to another person, so the aliases of an alias are not followed.
-    const [first] = found.names;
-    for (const each of request.who === first ? response.aliases : []) found.names.add(each);
-    const open = request.dryRun ? [] : response.remaining.filter((each) => each.givesAccess);
-    for (const { name, command } of open) {
-      inquiry.problems.add(`They still have access as ${name}. Run: ${command}`);
+    const region = named || inquiry.nearest;
+    mergeResponse(found, region, response);
+    // An email address can pass to another person, so the aliases of an alias are not followed.
+    const [givenName] = found.names;
+    if (request.who === givenName) {
+      for (const alias of response.aliases) found.names.add(alias);
     }
-    noteProblems(inquiry, Region, response);
-    if (request.accepted && Region === inquiry.nearest && !response.isAcknowledged) {
-      inquiry.problems.add(unrecordedAcceptance);
-    }
-    if (response.isPending) pending.add(Region);
-    else pending.delete(Region);
+    reportGaps(inquiry, region, request, response);
+    if (response.isPending) pending.add(region);
+    else pending.delete(region);
   };
   await inquiry.inEachRegion(send);
   await inquiry.inEachRegion(async (region) => {
@@ -85,14 +108,19 @@ export async function revoke(
     if (pending.has(region)) inquiry.problems.add(`${region}: They still have access. Try again.`);
   });
   found.mayHaveAccess ||= pending.size > 0;
-  for (const region of request.dryRun ? [] : inquiry.unreachable) {
+  if (request.dryRun) return;
+  for (const region of inquiry.unreachable) {
     inquiry.problems.add(
       `${region}: They may keep their access there until it has caught up. Offboard them again when it is back, or if it takes over.`,
     );
   }
 }
 
-function noteFindings(found: Findings, Region: string, response: Response<"Offboard">): void {
+function mergeResponse(
+  found: RevocationResult,
+  Region: string,
+  response: Response<"Offboard">,
+): void {
   for (const { kind: Kind = "", name: Name = "" } of response.revoked) {
     const key = `${Kind} ${Name}`;
     if (!found.revoked.has(key)) found.revoked.set(key, { Kind, Name, Region });
@@ -101,10 +129,8 @@ function noteFindings(found: Findings, Region: string, response: Response<"Offbo
   noteLogins(found, Region, response);
   noteConfigured(found.configured, Region, response);
   if (response.hasAllRotations === undefined) found.earlierReleases.add(Region);
-  found.stuckLeases.set(
-    Region,
-    found.stuckLeases.get(Region) === true || response.hasStuckLeases === true,
-  );
+  const wasStuck = found.stuckLeases.get(Region) === true;
+  found.stuckLeases.set(Region, wasStuck || response.hasStuckLeases === true);
   found.mayHaveAccess ||= response.remaining.some((each) => each.givesAccess);
   found.acceptedBy ??= response.acceptedBy;
   found.isKnown ||= response.isKnown === true;
@@ -125,13 +151,14 @@ function noteConfigured(
 }
 
 function noteLogins(
-  { logins }: Findings,
+  { logins }: RevocationResult,
   Region: string,
   { leasedSecrets }: Response<"Offboard">,
 ): void {
   const Knows = "a leased login that still works";
   for (const [at, { name = "", command = "" }] of leasedSecrets.entries()) {
-    // Secrets that the caller may not see all have one name.
+    // The server gives one placeholder name to all secrets that the caller may not see. Numbering
+    // the repeats keeps a row for each of them.
     const repeats = leasedSecrets.slice(0, at).filter((each) => each.name === name).length;
     logins.set(`${name} ${repeats}`, {
       Name: name,
@@ -145,24 +172,38 @@ function noteLogins(
 }
 
 function noteRemaining(
-  { remaining }: Findings,
+  { remaining }: RevocationResult,
   Region: string,
   { kind: Kind = "", name: Name = "", command: Command = "" }: Holding,
 ): void {
-  // Only webhooks differ between regions that share identities.
+  // Each region has its own webhooks. Everything else is replicated, and is listed only once.
   const key = `${Kind === "webhook" ? Region : ""} ${Kind} ${Name}`;
   if (!remaining.has(key)) remaining.set(key, { Kind, Name, Region, Command });
 }
 
-function noteProblems({ problems }: Inquiry, region: string, response: Response<"Offboard">): void {
+function reportGaps(
+  { problems, nearest }: Inquiry,
+  region: string,
+  request: RevokeRequest,
+  response: Response<"Offboard">,
+): void {
+  if (!request.dryRun) {
+    for (const { name, command, givesAccess } of response.remaining) {
+      if (givesAccess) problems.add(`They still have access as ${name}. Run: ${command}`);
+    }
+  }
   if (response.isPartial) problems.add("Their webhooks need holdfast:ListWebhooks.");
-  if (!response.hasStuckLeases) return;
-  problems.add(
-    `${region}: A database may still have their login. See ${quotedCommand("lease list")}.`,
-  );
+  if (response.hasStuckLeases) {
+    problems.add(
+      `${region}: A database may still have their login. See ${quotedCommand("lease list")}.`,
+    );
+  }
+  if (request.accepted && region === nearest && !response.isAcknowledged) {
+    problems.add(unrecordedAcceptance);
+  }
 }
 
-/** Audits the acceptances that did not fit the first call. */
+/** Sends the acceptances that did not fit in the first Offboard call, so that all are audited. */
 export async function recordAcceptances(
   inquiry: Inquiry,
   who: string,
@@ -170,7 +211,12 @@ export async function recordAcceptances(
 ): Promise<void> {
   try {
     for (const accepted of batchesOf(all.slice(acceptedPerCall), acceptedPerCall)) {
-      await inquiry.call("", "Offboard", { who, dryRun: true, acceptOnly: true, accepted });
+      await inquiry.call(nearestRegion, "Offboard", {
+        who,
+        dryRun: true,
+        acceptOnly: true,
+        accepted,
+      });
     }
   } catch (error) {
     inquiry.fail("The audit log lacks some of what you accepted", error);

@@ -1,64 +1,47 @@
-// Starts the rotations that replace what a leaver knows.
+// Starts the rotations that `access offboard --rotate` requests. A rotation is not started if its
+// database has moved, or if it would fail without the leaver's access. The report then has a gap.
+//
+// With alternating users or Redis, two passwords work at a time, so the secret is rotated twice.
+// Suppose that the leaver knows the password of `app`. The first rotation switches the secret to
+// `app_clone`, and only the second one gives `app` a new password.
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import type { Configured } from "./creations.ts";
 import { codeOf, pause, type Inquiry } from "./inquiry.ts";
 import type { Exposure } from "./known-values.ts";
 import type { SeenVersion } from "../../../generated/public-contract.ts";
 
-/** How long the first of two rotations may take. */
+/** The client waits this long for the first of two rotations to finish. */
 const firstRotation = { attempts: 120, intervalMs: 500 };
 
-/** Returns the state of the rotation, as the report shows it. */
+/** Rotates the secret if that is requested and safe. Returns the report's column `Rotation`. */
 export async function rotateExposed(
   inquiry: Inquiry,
-  { name: secretId, secret: version, state, seen }: Exposure,
+  exposure: Exposure,
   configured: Configured,
   { rotate, dryRun }: Readonly<Partial<Record<"rotate" | "dryRun", boolean | undefined>>>,
 ): Promise<string> {
-  if (version.primaryRegion === undefined) {
+  const { name: secretId, secret, seen } = exposure;
+  const region = secret.primaryRegion;
+  if (region === undefined) {
     inquiry.problems.add("Some secrets could not be checked: you may not describe them.");
     return "unknown";
   }
-  if (version.isDeleted) return "scheduled for deletion";
-  if (!version.hasRotation) return "none";
+  if (secret.isDeleted) return "scheduled for deletion";
+  if (!secret.hasRotation) return "none";
   if (!rotate || dryRun) return "available";
-  const region = version.primaryRegion;
-  const known = { name: secretId, versionId: version.versionId ?? seen.versionId };
-  if (await mayHaveMoved(inquiry, region, known)) return "failed to start";
-  const isTheirs = configured.byRegion.get(region)?.get(secretId)?.losesAccess === true;
-  const obstacle = isTheirs && (await obstacleTo(inquiry, region, secretId, version));
+
+  const known = { name: secretId, versionId: secret.versionId ?? seen.versionId };
+  if (await reportIfMoved(inquiry, region, known)) return "failed to start";
+  const runsAsLeaver = configured.byRegion.get(region)?.get(secretId)?.losesAccess === true;
+  const obstacle = runsAsLeaver && (await findObstacle(inquiry, region, secretId, secret));
   if (obstacle) {
     inquiry.problems.add(
       `${secretId} was not rotated. Take its rotation over, then offboard them again. ${obstacle}`,
     );
     return "failed to start";
   }
-  const start = async (): Promise<string> => {
-    const clientRequestToken = crypto.randomUUID();
-    await inquiry.call(region, "RotateSecret", { secretId, clientRequestToken });
-    return clientRequestToken;
-  };
   try {
-    const versionId = await start();
-    inquiry.notes.add(
-      `The rotation of ${secretId} has started. Run the report again when it has ended.`,
-    );
-    if (state === "previous") {
-      inquiry.notes.add(
-        "If a previous login is still listed after a successful rotation, and no program uses its user, disable that user in the database and accept the row.",
-      );
-    }
-    // One rotation only makes the current login the previous one, which goes on working.
-    if (!version.hasAlternatingUsers || state === "previous") return "started";
-    inquiry.notes.add(
-      `${secretId} is rotated twice, because its previous password works too. Theirs works until the second rotation ends, and running programs must then fetch the new login.`,
-    );
-    if (await becomesCurrent(inquiry, region, { name: secretId, versionId })) await start();
-    else {
-      inquiry.problems.add(
-        `${secretId} needs a second rotation, but the first has not finished. See ${quotedCommand("rotation show", secretId)}, then offboard them again.`,
-      );
-    }
+    await startRotations(inquiry, region, exposure);
     return "started";
   } catch (error) {
     inquiry.fail(`Cannot rotate ${secretId}`, error);
@@ -66,8 +49,46 @@ export async function rotateExposed(
   }
 }
 
-/** A rotation would change the old server only, and lock the programs out of the new one. */
-async function mayHaveMoved(
+async function startRotations(
+  inquiry: Inquiry,
+  region: string,
+  { name: secretId, secret, state }: Exposure,
+): Promise<void> {
+  // The request token becomes the ID of the version that the rotation creates.
+  const start = async (): Promise<string> => {
+    const clientRequestToken = crypto.randomUUID();
+    await inquiry.call(region, "RotateSecret", { secretId, clientRequestToken });
+    return clientRequestToken;
+  };
+  const versionId = await start();
+  inquiry.notes.add(
+    `The rotation of ${secretId} has started. Run the report again when it has ended.`,
+  );
+  if (state === "previous") {
+    inquiry.notes.add(
+      "If a previous login is still listed after a successful rotation, and no program uses its user, disable that user in the database and accept the row.",
+    );
+    // The leaver knows only the previous login, which this first rotation replaces.
+    return;
+  }
+  if (!secret.hasAlternatingUsers) return;
+  inquiry.notes.add(
+    `${secretId} is rotated twice, because its previous password works too. Theirs works until the second rotation ends, and running programs must then fetch the new login.`,
+  );
+  if (await waitUntilCurrent(inquiry, region, { name: secretId, versionId })) await start();
+  else {
+    inquiry.problems.add(
+      `${secretId} needs a second rotation, but the first has not finished. See ${quotedCommand("rotation show", secretId)}, then offboard them again.`,
+    );
+  }
+}
+
+/**
+ * Adds a gap and returns true if the database has moved to another address, or if the region cannot
+ * say. A rotation would change the password only at the old server, and so lock programs out of the
+ * new one.
+ */
+async function reportIfMoved(
   inquiry: Inquiry,
   region: string,
   version: SeenVersion,
@@ -75,7 +96,8 @@ async function mayHaveMoved(
   const subject = `${version.name} was not rotated`;
   try {
     const request = { versions: [version], withEvidence: true };
-    const { evidence } = (await inquiry.call(region, "CompareVersions", request)).versions[0] ?? {};
+    const { versions } = await inquiry.call(region, "CompareVersions", request);
+    const evidence = versions[0]?.evidence;
     if (evidence?.hasMoved) inquiry.problems.add(`${subject}. ${evidence.why}`);
     return evidence?.hasMoved === true;
   } catch (error) {
@@ -84,8 +106,11 @@ async function mayHaveMoved(
   }
 }
 
-/** Why a rotation that runs as the leaver would fail, and so stand in the way of its takeover. */
-async function obstacleTo(
+/**
+ * Returns why a rotation that runs as the leaver may fail, or undefined if it can start. A failed
+ * rotation would stay unfinished, and keep the operator from taking the rotation over.
+ */
+async function findObstacle(
   inquiry: Inquiry,
   region: string,
   secretId: string,
@@ -93,17 +118,21 @@ async function obstacleTo(
 ): Promise<string | undefined> {
   try {
     const { findings } = await inquiry.call(region, "CheckRotation", { secretId });
+    // A finding about a copy of the password does not make the rotation itself fail.
     const failed = findings.find(({ verdict, copy }) => verdict === "fails" && copy === undefined);
     return failed && `Its check fails: ${failed.sentence}`;
   } catch (error) {
-    if (["outcome_unknown", "timed_out"].includes(codeOf(error) ?? "")) {
+    const code = codeOf(error);
+    if (code === "outcome_unknown" || code === "timed_out") {
       return "Its check did not finish in time.";
     }
+    // Alternating users need a superuser's secret, which the leaver can no longer read.
     return hasAlternatingUsers ? "It could not be checked, and may need their access." : undefined;
   }
 }
 
-async function becomesCurrent(
+/** Returns false if the version has not become current in time. */
+async function waitUntilCurrent(
   inquiry: Inquiry,
   region: string,
   version: { readonly name: string; readonly versionId: string },

@@ -1,10 +1,16 @@
 // Merges what the regions say about each stolen secret or credential into the rows of a checklist.
-import type { Exposure, ListExposuresResponse } from "../../../generated/public-contract.ts";
+//
+// The most urgent judgement of a name decides its row. If `shop/prod/DB` is retired in `us-east-1`,
+// but `eu-west-1` still serves the stolen value, the row is in use.
+//
+// A theft concerns every secret of a region, so there can be a million rows. All are counted, but
+// the report keeps only a limited number.
+import type { ListExposuresResponse } from "../../../generated/public-contract.ts";
 import { acceptanceLine } from "./acceptance-file.ts";
 import type { Acceptance } from "./acceptance.ts";
 import {
   isOpen,
-  rowsOf,
+  buildRows,
   rowStates,
   type ChecklistRow,
   type KnownItem,
@@ -12,20 +18,24 @@ import {
   type RowState,
 } from "./checklist.ts";
 import { isoTime } from "./coverage.ts";
+import { nearestRegion } from "./inquiry.ts";
 
 type Judgement = Omit<KnownItem, "name"> & { readonly isReplica?: boolean | undefined };
 
-const states: readonly RowState[] = ["in-use", "replaced", "retired", "setting"];
+const urgencyOrder: readonly RowState[] = ["in-use", "replaced", "retired", "setting"];
 
-/** The lowest rank decides a row. Only a primary region has the evidence of a rotation. */
-function rankOf({ state, isReplica }: Judgement): number {
-  return isReplica && state === "replaced"
-    ? states.indexOf("retired") + 0.5
-    : states.indexOf(state);
+/**
+ * The judgement with the lowest rank decides a row. Only a secret's primary region can prove a
+ * rotation, so a replica says "replaced" even for a retired password. A replica's "replaced"
+ * therefore ranks just after "retired".
+ */
+function urgencyRank({ state, isReplica }: Judgement): number {
+  if (isReplica && state === "replaced") return urgencyOrder.indexOf("retired") + 0.5;
+  return urgencyOrder.indexOf(state);
 }
 
-/** A webhook or a provider may have the name of a secret. */
-export function rowNameOf({ kind = "", name = "" }: Partial<Exposure>): string {
+/** A webhook or a provider may have a secret's name, so its row gets a prefix: `webhook:chat`. */
+export function toRowName(kind: string, name: string): string {
   return ["webhook", "sso-client"].includes(kind) ? `${kind}:${name}` : name;
 }
 
@@ -33,31 +43,38 @@ export class StolenItems {
   readonly #acceptance: Acceptance;
   readonly #includePlain: boolean;
   readonly #byName = new Map<string, Judgement>();
-  /** Equal judgements share one object, so that a million secrets cost little but their names. */
-  readonly #shared = new Map<string, Judgement>();
-  #at: number | undefined;
+  /** Equal judgements share one object, which saves memory when there are many secrets. */
+  readonly #interned = new Map<string, Judgement>();
+  #stolenAt: number | undefined;
 
   constructor(acceptance: Acceptance, { includePlain }: { readonly includePlain: boolean }) {
     this.#acceptance = acceptance;
     this.#includePlain = includePlain;
   }
 
-  /** Another theft has another time, which reopens the lines that were accepted for this one. */
+  /**
+   * The line that accepts a row is `NAME@stolen-TIME`. A later theft has another time, so a file of
+   * acceptances for this theft closes none of the later theft's rows.
+   */
   get #versionId(): string {
-    return `stolen-${this.#at}`;
+    return `stolen-${this.#stolenAt}`;
   }
 
-  /** The pages of the nearest region, whose name is empty, come first. */
+  /**
+   * Adds one page. Add the nearest region's pages first, because they set the time of the theft.
+   */
   add(region: string, { keysReplacedAt, exposures, checklist }: ListExposuresResponse): void {
-    this.#at ??= keysReplacedAt;
+    this.#stolenAt ??= keysReplacedAt;
     for (const { name = "", why = "", state: given, ...rest } of checklist?.rows ?? []) {
-      const state = states.find((each) => each === given) ?? "in-use";
+      // A state that only a later release knows keeps the row open.
+      const state = urgencyOrder.find((each) => each === given) ?? "in-use";
       this.#merge(region, name, { ...rest, state, why });
     }
     for (const { kind = "", name = "", principal } of exposures) {
       const isSecret = ["secret", "plain", "lease"].includes(kind);
+      // Releases up to 0.6.0 send no checklist, so their secrets' rows come from the exposures.
       if (isSecret && checklist) continue;
-      this.#merge(region, rowNameOf({ kind, name }), {
+      this.#merge(region, toRowName(kind, name), {
         state: kind === "plain" ? "setting" : "in-use",
         environment: isSecret ? undefined : "Holdfast's credentials",
         why: `a stolen ${isSecret ? "value" : kind}${principal ? ` of ${principal}` : ""}`,
@@ -65,54 +82,60 @@ export class StolenItems {
     }
   }
 
-  /** Like `Acceptance.takes`, but the row's line counts as its name does. */
-  takes(name: string, what: string): boolean {
+  /** Accepts a finding if the operator gave its row's name or its row's line. */
+  tryAccept(name: string, what: string): boolean {
     const lines = [acceptanceLine(name, this.#versionId)];
-    return this.#acceptance.closes(name, lines, "in-use") && this.#acceptance.takes(name, what);
+    return (
+      this.#acceptance.tryAcceptRow(name, lines, "in-use") && this.#acceptance.tryAccept(name, what)
+    );
   }
 
-  /** Open rows are kept first, and at least one, so that a shortened list never looks settled. */
+  /**
+   * Returns up to `limit` rows, open ones first. Even a limit of 0 keeps one row, so that a
+   * shortened list cannot look settled while a row is open.
+   */
   list(limit: number): Pick<Checklist, "heading" | "rows" | "totals"> & { open: number } {
     const maxRows = Math.max(limit, 1);
     const byState = new Map(Object.keys(rowStates).map((state) => [state, [] as ChecklistRow[]]));
     const totals = new Map<RowState, number>();
     let open = 0;
     for (const [name, { logins = [] }] of this.#byName) {
-      const items = [name, ...logins].flatMap((each) => this.#itemOf(each));
-      const row = rowsOf(items, this.#acceptance).find(({ Name }) => Name === name);
+      // A row can depend on the rows of the logins that it refers to, so they are built together.
+      const items = [name, ...logins].flatMap((each) => this.#findItem(each) ?? []);
+      const row = buildRows(items, this.#acceptance).find(({ Name }) => Name === name);
       if (row === undefined) continue;
       if (isOpen(row)) open += 1;
       totals.set(row.State, (totals.get(row.State) ?? 0) + 1);
       const kept = byState.get(row.State) ?? [];
       if (kept.length < maxRows) kept.push(row);
     }
-    const keyOf = ({ Environment, Name }: ChecklistRow): string => `${Environment} ${Name}`;
+    const sortKey = ({ Environment, Name }: ChecklistRow): string => `${Environment} ${Name}`;
     const rows = [...byState.values()]
-      .flatMap((kept) => kept.sort((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1)))
+      .flatMap((kept) => kept.sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1)))
       .slice(0, maxRows);
     const { size } = this.#byName;
     const rest = size > maxRows ? ` Only the first ${maxRows} of ${size} rows are listed.` : "";
     const heading =
-      this.#at === undefined
+      this.#stolenAt === undefined
         ? "This region knows of no theft."
-        : `The former keys reveal what was stored until ${isoTime(this.#at)}.${rest}`;
+        : `The former keys reveal what was stored until ${isoTime(this.#stolenAt)}.${rest}`;
     return { heading, rows, totals, open };
   }
 
-  #itemOf(name: string): KnownItem[] {
+  #findItem(name: string): KnownItem | undefined {
     const judgement = this.#byName.get(name);
-    if (judgement === undefined) return [];
+    if (judgement === undefined) return undefined;
     const state = this.#includePlain && judgement.state === "setting" ? "in-use" : judgement.state;
-    return [{ ...judgement, name, state, versionId: this.#versionId }];
+    return { ...judgement, name, state, versionId: this.#versionId };
   }
 
   #merge(region: string, name: string, own: Judgement): void {
     const earlier = this.#byName.get(name);
-    if (earlier && rankOf(earlier) <= rankOf(own)) return;
-    const judgement = region ? { ...own, why: `in ${region}: ${own.why}` } : own;
+    if (earlier && urgencyRank(earlier) <= urgencyRank(own)) return;
+    const judgement = region === nearestRegion ? own : { ...own, why: `in ${region}: ${own.why}` };
     const key = JSON.stringify(judgement);
-    const shared = this.#shared.get(key) ?? judgement;
-    this.#shared.set(key, shared);
+    const shared = this.#interned.get(key) ?? judgement;
+    this.#interned.set(key, shared);
     this.#byName.set(name, shared);
   }
 }

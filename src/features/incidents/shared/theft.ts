@@ -1,4 +1,11 @@
-// The checklist of a theft: what the stolen keys reveal in this region and in the linked ones.
+// Reports what a thief can read with a stolen copy of a region's data and keys, for `cluster
+// exposed` and the console. It calls ListExposures in the nearest region (the one that the client
+// is connected to), and then in each linked region that shares its identities.
+//
+// The report has two results. The verdict counts the stolen values that Holdfast still stores or
+// accepts, and the checklist lists all that may still work anywhere. Once `shop/prod/STRIPE_KEY` is
+// overwritten, it is no longer a finding of the verdict, but its row stays open until the operator
+// accepts it. Whatever could not be examined becomes a gap.
 import type { Exposure, ListExposuresResponse } from "../../../generated/public-contract.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { pagesOf } from "../../../contract/pages.ts";
@@ -6,8 +13,8 @@ import { leftOutNote } from "../../../contract/sensitive.ts";
 import { Acceptance, acceptedPerCall, copySearch, unrecordedAcceptance } from "./acceptance.ts";
 import type { Checklist } from "./checklist.ts";
 import { formatNames, unverified } from "./credentials.ts";
-import { batchesOf, codeOf, type Inquiry, type Report } from "./inquiry.ts";
-import { rowNameOf, StolenItems } from "./stolen-items.ts";
+import { batchesOf, codeOf, nearestRegion, type Inquiry, type Report } from "./inquiry.ts";
+import { toRowName, StolenItems } from "./stolen-items.ts";
 
 export const unsearchedCopies = "Copies were not searched in the secrets that you may not read.";
 const neverReplaced = `This region's keys were never replaced, so nothing was examined. The list begins with ${quotedCommand("server restore", { newKeys: true })} or ${quotedCommand("region forget", { stolen: true })}.`;
@@ -19,23 +26,25 @@ export function undecryptableGap(names: readonly string[]): string {
 export interface TheftOptions {
   readonly accept?: readonly string[] | undefined;
   readonly includePlain?: boolean | undefined;
-  /** The most rows and exposures that the report keeps. It counts all. */
+  /** The report lists at most this many rows and exposures, but its counts include all of them. */
   readonly limit?: number | undefined;
 }
 
 export interface TheftReport extends Report {
   readonly checklist: Checklist;
-  /** How many rows are open, including those beyond the limit. */
+  /** Counts the open rows, including those beyond the limit. */
   readonly open: number;
-  /** The gaps of the verdict that concern only the rows, and not what is still stored. */
+  /** These gaps of the verdict mean that rows may be missing. They do not affect `stored`. */
   readonly rowGaps: readonly string[];
-  /** What the nearest region still stores, and how much more each other region does. */
+  /** Describes the stolen values and credentials that the nearest region still stores. */
   readonly stored: {
     readonly keysReplacedAt: number | undefined;
     readonly gap: string | undefined;
     readonly exposures: readonly Exposure[];
     readonly count: number;
+    /** Counts the settings that were left out of `exposures`. */
     readonly plain: number;
+    /** Counts, for each other region, the findings that the nearest region does not have. */
     readonly others: readonly { Region: string; Count: number }[];
   };
 }
@@ -44,7 +53,6 @@ export function theft(inquiry: Inquiry, options: TheftOptions): Promise<TheftRep
   return new TheftScan(inquiry, options).run();
 }
 
-/** In its methods, `region` is empty for the nearest. */
 class TheftScan {
   readonly #inquiry: Inquiry;
   readonly #includePlain: boolean;
@@ -53,14 +61,16 @@ class TheftScan {
   readonly #items: StolenItems;
   readonly #exposures: Exposure[] = [];
   readonly #settings: Exposure[] = [];
-  /** The kind and name of each finding in the nearest region. */
-  readonly #listed = new Set<string>();
-  /** The secrets whose only finding is a working token in a stolen version. */
+  /**
+   * Has `KIND NAME` for each finding of the nearest region, so that replicas are not counted again.
+   */
+  readonly #nearestFindings = new Set<string>();
+  /** Names the secrets whose only finding is a working Holdfast token in a stolen version. */
   readonly #tokens = new Set<string>();
   readonly #gaps = new Set<string>();
   readonly #rowGaps = new Set<string>();
   readonly #regions: string[] = [];
-  #last: ListExposuresResponse = { exposures: [] };
+  #lastNearestPage: ListExposuresResponse = { exposures: [] };
 
   constructor(inquiry: Inquiry, { accept, includePlain = false, limit = 10_000 }: TheftOptions) {
     this.#inquiry = inquiry;
@@ -72,26 +82,25 @@ class TheftScan {
 
   async run(): Promise<TheftReport> {
     const acceptance = this.#acceptance;
-    const count = await this.#scan("");
-    const { keysReplacedAt, gap, checklist: { acceptedBy } = {} } = this.#last;
+    const count = await this.#scan(nearestRegion);
+    const { keysReplacedAt, gap, checklist } = this.#lastNearestPage;
+    const acceptedBy = checklist?.acceptedBy;
     if (keysReplacedAt === undefined) this.#gaps.add(neverReplaced);
     const others = keysReplacedAt === undefined ? [] : await this.#scanOthers();
-    const unaudited = acceptance.names?.slice(acceptedPerCall) ?? [];
-    for (const accepted of batchesOf(unaudited, acceptedPerCall)) {
-      await this.#inquiry.call("", "ListExposures", { accepted, acceptOnly: true });
-    }
+    await this.#recordAcceptances();
     const { open, ...list } = this.#items.list(this.#limit);
     const { acceptedGaps, gapLines } = acceptance;
     const plain = this.#settings.length;
-    const byHand = this.#settings.flatMap(({ name = "", hasAutoMark }) =>
+    const markedByHand = this.#settings.flatMap(({ name = "", hasAutoMark }) =>
       hasAutoMark ? [] : name,
     );
-    const findings = others.reduce((sum, { Count }) => sum + Count, count + this.#tokens.size);
+    const countInOthers = others.reduce((sum, { Count }) => sum + Count, 0);
+    const findings = count + countInOthers + this.#tokens.size;
     return {
       tables: acceptance.names ? [{ name: "Accepted", rows: acceptance.rows }] : [],
       regions: this.#regions,
       period: undefined,
-      notes: [...(plain > 0 ? [leftOutNote(plain, byHand)] : []), ...acceptance.notes],
+      notes: [...(plain > 0 ? [leftOutNote(plain, markedByHand)] : []), ...acceptance.notes],
       verdict: { findings, gaps: [...this.#gaps, ...this.#rowGaps] },
       checklist: { ...list, acceptedBy, acceptedGaps, gapLines: [...gapLines] },
       open,
@@ -100,90 +109,119 @@ class TheftScan {
     };
   }
 
-  /** A stolen region may have had secrets that this one never got. */
+  /** Sends the acceptances that did not fit in the scan's calls, so that all are audited. */
+  async #recordAcceptances(): Promise<void> {
+    const unaudited = this.#acceptance.names?.slice(acceptedPerCall) ?? [];
+    for (const accepted of batchesOf(unaudited, acceptedPerCall)) {
+      await this.#inquiry.call(nearestRegion, "ListExposures", { accepted, acceptOnly: true });
+    }
+  }
+
+  /** Scans the linked regions, which may hold stolen secrets that the nearest region never had. */
   async #scanOthers(): Promise<TheftReport["stored"]["others"]> {
-    const asGap = (subject: string) => (error: unknown) => {
-      if (codeOf(error) === undefined) throw error;
-      const gap = `${subject} could not be asked: ${(error as Error).message}`;
-      if (!this.#acceptance.takesGap(subject, gap)) this.#gaps.add(gap);
-      return undefined;
-    };
-    const links = await this.#inquiry.call("", "ListRegions", {}).catch(asGap("The other regions"));
-    // A file of acceptances cannot hold a word with spaces.
-    this.#acceptance.gapLines.delete("The other regions");
-    if (links?.region) this.#regions.push(links.region);
+    const allOthers = "The other regions";
+    const listing = this.#inquiry.call(nearestRegion, "ListRegions", {});
+    const links = await this.#catchAsGap(allOthers, listing);
+    // The checklist does not offer to accept this gap, because a line of a file of acceptances
+    // cannot contain spaces.
+    this.#acceptance.gapLines.delete(allOthers);
+    if (links === undefined) return [];
+    if (links.region) this.#regions.push(links.region);
     const others = [];
-    for (const { region = "", clusterId } of links?.regions ?? []) {
-      if (!clusterId || !links?.identityRegions.includes(region)) continue;
-      const count = await this.#scan(region).catch(asGap(region));
+    for (const { region, clusterId } of links.regions) {
+      if (!region || !clusterId || !links.identityRegions.includes(region)) continue;
+      const count = await this.#catchAsGap(region, this.#scan(region));
       if (count !== undefined) this.#regions.push(region);
       if (count) others.push({ Region: region, Count: count });
     }
     return others;
   }
 
-  /** Returns how many exposures the region adds. */
+  /** Returns the result of `work`. If one of its calls fails, adds a gap and returns undefined. */
+  async #catchAsGap<Result>(subject: string, work: Promise<Result>): Promise<Result | undefined> {
+    try {
+      return await work;
+    } catch (error) {
+      if (codeOf(error) === undefined) throw error;
+      const gap = `${subject} could not be asked: ${(error as Error).message}`;
+      if (!this.#acceptance.tryAcceptGap(subject, gap)) this.#gaps.add(gap);
+      return undefined;
+    }
+  }
+
+  /** Reads all pages of one region, and returns the number of findings that the region adds. */
   async #scan(region: string): Promise<number> {
     const accepted = this.#acceptance.names?.slice(0, acceptedPerCall);
     const request = { includePlain: true, withRows: true, accepted };
     let count = 0;
-    for await (const page of pagesOf((nextToken) =>
+    const pages = pagesOf((nextToken) =>
       this.#inquiry.call(region, "ListExposures", { ...request, nextToken }),
-    )) {
+    );
+    for await (const page of pages) {
       this.#items.add(region, page);
-      const listed = page.exposures.filter((each) => this.#isFinding(each));
+      const listed = page.exposures.filter((each) => this.#admitFinding(each));
       count += listed.length;
-      if (region === "") this.#keep(page, listed);
+      if (region === nearestRegion) this.#keepNearestPage(page, listed);
       for (const { name = "", hasWorkingToken } of page.checklist?.rows ?? []) {
-        if (hasWorkingToken && this.#isFinding({ kind: "secret", name })) this.#tokens.add(name);
+        if (hasWorkingToken && this.#admitFinding({ kind: "secret", name })) this.#tokens.add(name);
       }
-      this.#noteGaps(region, page);
+      this.#reportGaps(region, page);
       this.#inquiry.advance("secrets", listed.length);
     }
     return count;
   }
 
-  #isFinding({ kind = "", name = "", isUnverified }: Partial<Exposure>): boolean {
+  /** Applies the acceptances to an exposure, and returns whether it counts as a new finding. */
+  #admitFinding({ kind = "", name = "", isUnverified }: Partial<Exposure>): boolean {
     if (kind === "plain" && !this.#includePlain) return false;
-    const [what, row] = [isUnverified ? unverified : kind, rowNameOf({ kind, name })];
-    const isAccepted = this.#items.takes(row, what) || this.#acceptance.takes(name, what);
-    return !isAccepted && !this.#listed.has(`${kind} ${name}`);
+    const what = isUnverified ? unverified : kind;
+    const row = toRowName(kind, name);
+    const isAccepted = this.#items.tryAccept(row, what) || this.#acceptance.tryAccept(name, what);
+    return !isAccepted && !this.#nearestFindings.has(`${kind} ${name}`);
   }
 
-  #keep(page: ListExposuresResponse, listed: readonly Exposure[]): void {
-    this.#last = page;
+  #keepNearestPage(page: ListExposuresResponse, listed: readonly Exposure[]): void {
+    this.#lastNearestPage = page;
     this.#exposures.push(...listed.slice(0, this.#limit - this.#exposures.length));
-    for (const { kind, name } of listed) this.#listed.add(`${kind} ${name}`);
+    for (const { kind, name } of listed) this.#nearestFindings.add(`${kind} ${name}`);
     if (this.#acceptance.names && !page.isAcknowledged) this.#gaps.add(unrecordedAcceptance);
     if (this.#includePlain) return;
     this.#settings.push(...page.exposures.filter(({ kind }) => kind === "plain"));
   }
 
-  #noteGaps(region: string, { gap, checklist, keysReplacedAt }: ListExposuresResponse): void {
-    const acceptance = this.#acceptance;
-    const note = (gaps: Set<string>, what: string, word?: string): void => {
-      if (word && acceptance.takesGap(word, what)) return;
-      if (region && acceptance.takesGap(region, what)) return;
-      const advice = word ? ` Check that yourself, and use --accept ${word}.` : "";
-      gaps.add(`${region && `${region}: `}${what}${advice}`);
-    };
+  #reportGaps(region: string, { gap, checklist, keysReplacedAt }: ListExposuresResponse): void {
     const { undecryptable = [], isPartial, hasAllNames } = checklist ?? {};
-    // A page names only its first gap, so the others are taken from the checklist's fields.
-    const first = checklist ? checklist.gap : gap;
-    if (first !== undefined) note(this.#gaps, first);
-    const unopened = undecryptable.filter((name) => !this.#items.takes(name, "secret"));
-    if (unopened.length > 0) note(this.#gaps, undecryptableGap(unopened));
-    if (isPartial) note(this.#gaps, unsearchedCopies, copySearch);
+    // The page's field `gap` has room for only one gap. The checklist reports each kind of gap
+    // separately, so its fields are used if the server sends them.
+    const serverGap = checklist ? checklist.gap : gap;
+    if (serverGap !== undefined) this.#addGap(this.#gaps, region, serverGap);
+    const unopened = undecryptable.filter((name) => !this.#items.tryAccept(name, "secret"));
+    if (unopened.length > 0) this.#addGap(this.#gaps, region, undecryptableGap(unopened));
+    if (isPartial) this.#addGap(this.#gaps, region, unsearchedCopies, copySearch);
     if (keysReplacedAt === undefined || hasAllNames) return;
     if (checklist === undefined) {
-      note(
+      this.#addGap(
         this.#rowGaps,
+        region,
         "The node runs an earlier release, which lists no replaced secrets. Upgrade it.",
       );
-    } else if (first === undefined) {
+    } else if (serverGap === undefined) {
       const what =
         "An earlier release recorded the theft, so proposals and permanently deleted values may have no row.";
-      note(this.#rowGaps, what, "search:deleted");
+      this.#addGap(this.#rowGaps, region, what, "search:deleted");
     }
+  }
+
+  /**
+   * Adds a gap to `gaps` unless the operator has accepted it. A gap is accepted by its `name`, if
+   * it has one. The name of a linked region accepts all gaps of that region.
+   */
+  #addGap(gaps: Set<string>, region: string, what: string, name?: string): void {
+    const isLinked = region !== nearestRegion;
+    if (name && this.#acceptance.tryAcceptGap(name, what)) return;
+    if (isLinked && this.#acceptance.tryAcceptGap(region, what)) return;
+    const prefix = isLinked ? `${region}: ` : "";
+    const advice = name ? ` Check that yourself, and use --accept ${name}.` : "";
+    gaps.add(`${prefix}${what}${advice}`);
   }
 }
