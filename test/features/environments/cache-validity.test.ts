@@ -1,11 +1,14 @@
 // When a cached response must not be served. The first read of each test fills the cache.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import { utf8 } from "../../../src/base/bytes.ts";
 import { epochMs } from "../../../src/base/ids.ts";
 import type { DraftOf } from "../../../src/contract/operations.ts";
 import { sessionCaller, type Principal, type Session } from "../../../src/core/access/principal.ts";
+import { purgedTable } from "../../../src/core/machine/history.ts";
 import type { Caller, RequestSubject } from "../../../src/core/services/authorization/caller.ts";
 import { openDatabase } from "../../../src/core/storage/leveldb/database.ts";
+import { readsOf } from "../../../src/features/environments/cached-reads.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { someKeys } from "../../core/services/access/known-identity.ts";
@@ -55,6 +58,16 @@ describe("a cached environment", () => {
       const session = { name, role, issuedAt: epochMs(0), expiresAt: epochMs(2 ** 42), ...more };
       return { ...sessionCaller(account, session), account, kind: "session", session };
     };
+  }
+
+  /** Stores the record of a purge as if it came from another region, and returns its time. */
+  function receivePurge(name: string, by = administrator.arn): number {
+    const deletedAt = shop.clock.now() + minuteMs;
+    const arn = shop.group.view.secret(name)?.arn ?? "arn:purged";
+    const content = utf8(JSON.stringify({ name, arn, createdAt: 0, deletedAt, by }));
+    const place = { table: purgedTable, id: `${name} ${deletedAt} 1` };
+    shop.group.view.absorb([{ row: "record", place, record: { revision: 0, content } }]);
+    return deletedAt;
   }
 
   for (const [what, name] of [
@@ -153,6 +166,58 @@ describe("a cached environment", () => {
     };
     await read(memberOf("ops"));
     await assertRefused(read(memberOf("sales")), "access_denied");
+  });
+
+  it("is denied to the same user under a boundary that excludes a source", async () => {
+    const { principal } = await addUser(shop, "ann", { statements: [allow("*")] });
+    const policyDocument = policyText(allow("*"), unreadable("shared/"));
+    await shop.call("PutPolicy", { policyName: "narrow", policyDocument });
+    await read(principal);
+    // A change of a principal also invalidates every entry, which would hide a mistake in the key.
+    shop.group.view.changes.hasChanged = () => false;
+    await shop.call("UpdatePrincipal", { principal: "user/ann", permissionsBoundary: "narrow" });
+    await assertRefused(read(principal), "access_denied");
+  });
+
+  it("is not served to a simulated call", async () => {
+    await read();
+    const simulated = { ...shop.parts, isSimulated: true } as const;
+    await observe(simulated, { principal: administrator }, ["GetSecretValue", { secretId }]);
+    assert.equal(readsOf(shop.parts).cache.hits, 0);
+  });
+
+  it("is never a partial result", async () => {
+    const user = await shop.user(denyOn("dev/KEY"));
+    const request = { folders: ["dev/"], view: "sources" } as const;
+    await shop.call("GetEnvironment", request, user);
+    await shop.call("GetEnvironment", request, user);
+    assert.equal(readsOf(shop.parts).cache.hits, 0);
+  });
+
+  it("is not served after the keyring is written", async () => {
+    const { view } = shop.group;
+    await read();
+    view.absorb([{ row: "keyring", record: view.keyring() ?? assert.fail() }]);
+    await read();
+    assert.equal(readsOf(shop.parts).cache.hits, 0);
+  });
+
+  it("takes its date from the record of a purge in its folder", async () => {
+    await read();
+    const deletedAt = receivePurge("dev/GONE");
+    assert.equal((await read()).createdDate, deletedAt);
+  });
+
+  it("keeps its version when a node purges a creation that a failover lost", async () => {
+    const { versionId } = await read();
+    receivePurge("dev/GONE", `arn:aws:iam::${administrator.account}:node/one`);
+    assert.equal((await read()).versionId, versionId);
+  });
+
+  it("keeps its version when a secret has survived a purge that a failover lost", async () => {
+    const { versionId } = await read();
+    receivePurge("dev/KEY");
+    assert.equal((await read()).versionId, versionId);
   });
 
   it("reports its sources for the audit log again", async () => {

@@ -7,7 +7,7 @@ import type { Caller, RequestSubject } from "../../../src/core/services/authoriz
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { assertRefused, callerOf } from "../../core/services/service-node.ts";
-import { allow } from "../replication/protected-fleet.ts";
+import { allow, deny } from "../replication/protected-fleet.ts";
 import { define, denyOn, duringListing, openShop, put, unreadable, type Shop } from "./shop.ts";
 
 const remove = (name: string): SecretChange => ({ name, action: "delete" });
@@ -162,6 +162,18 @@ describe("the effect of a batch", () => {
     await addUser(shop, "ann", { statements });
     const { lockedOut } = await plan([put("dev/KEY", "{{holdfast:keys/MAIL}}")]);
     assert.equal(lockedOut?.[0]?.isLiftedByShare, false);
+  });
+
+  it("reports unchecked readers to a caller who sees only some principals", async () => {
+    await addReader("ann", "dev/", "shared/");
+    await addReader("bob", "dev/", "shared/");
+    const user = await shop.user(deny("*", "arn:aws:iam::*:user/bob"));
+    const effect = await plan([put("dev/KEY", "{{holdfast:keys/MAIL}}")], user);
+    assert.deepEqual(
+      effect.lockedOut?.map(({ principal }) => principal),
+      ["user/ann"],
+    );
+    assert.equal(effect.hasUncheckedReaders, true);
   });
 
   it("reports unchecked readers when the search for lock-outs runs out of time", async () => {
