@@ -49,45 +49,69 @@ export type CallersAround = (folder: string) => Promise<
   | undefined
 >;
 
-/** What a command or a batch is about to do to one secret. */
+/**
+ * Describes what a command or a batch is about to do to one secret. Applying `steps` turns the
+ * record `before` into the record `after`. A record is undefined if the secret does not exist then.
+ */
 export interface PlannedSecret {
   readonly before: SecretRecord | undefined;
   readonly after: SecretRecord | undefined;
   readonly steps: readonly Step[];
 }
 
-/** What a read of an environment needs. The caller may be unable to see these names. */
+/**
+ * Describes what any reader of an environment needs. The names are not filtered by the caller's
+ * permissions, so check those before you put a name into a response.
+ */
 export interface Needs {
+  /** Names the secrets that a read decrypts to resolve the variables. */
   readonly secrets: ReadonlySet<string>;
-  /** The included folders, and the secrets outside them to which a value refers. */
+  /** Names the included folders, and the secrets in `uses` to which a value refers. */
   readonly sources: readonly string[];
-  /** The secrets in `uses` to which no value refers. */
+  /** Names the secrets in `uses` to which no value refers. */
   readonly unused: readonly string[];
+  /** Returns every permission that this reader needs in order to read the whole environment. */
   readonly permissions: (reader: CallerInState) => readonly Permission[];
 }
 
-/** Where the operations on secrets meet environments. Each function throws `RefusedError`. */
+/**
+ * The core's operations on secrets call these hooks wherever an environment is involved. Each hook
+ * may throw `RefusedError`. features/environments/DESIGN.md lists their callers.
+ */
 export interface Environments {
-  /** The step to add if the change puts a definition into effect. */
+  /**
+   * Checks a change that may put a definition into effect. If it does, the hook returns the step
+   * that marks the definition as accepted, which the batch must apply after the secret's other
+   * steps.
+   */
   readonly acceptanceOf: (call: OperationCall, planned: PlannedSecret) => Promise<Step | undefined>;
-  /** Proposes the command with that step. Undefined if it needs none, and was not proposed. */
+  /**
+   * Checks a single command. If the command puts a definition into effect, the hook proposes it
+   * together with the step that accepts the definition, and returns the reply. Otherwise the hook
+   * returns undefined, and the core must propose the command itself.
+   */
   readonly proposeChecked: (
     call: Omit<OperationCall, "keyring">,
     command: SecretCommand,
   ) => Promise<Reply | undefined>;
-  /** Makes the checks that a batch requests, and returns their fields of its response. */
+  /** Runs the checks of environments that a batch requests, and returns their response fields. */
   readonly reviewBatch: (
     call: OperationCall,
     request: RequestOf<"ChangeSecrets">,
     planned: ReadonlyMap<string, PlannedSecret>,
   ) => Promise<Omit<ResponseOf<"ChangeSecrets">, "results">>;
-  /** Returns undefined if the folder is no environment, or exceeds a limit. */
+  /**
+   * Finds what a reader of the environment needs. Returns undefined if the folder has no definition
+   * or cannot be examined, for example because it exceeds a limit.
+   */
   readonly needsOf: (call: OperationCall, folder: string) => Promise<Needs | undefined>;
+  /** Serves GetSecretValue for an environment. The value is a JSON object of its variables. */
   readonly readAsSecret: (
     call: OperationCall,
     environment: SecretTarget,
     choice: VersionChoice,
   ) => Promise<ResponseOf<"GetSecretValue">>;
+  /** Serves DescribeSecret for an environment. */
   readonly describeAsSecret: (
     call: OperationCall,
     environment: SecretTarget,

@@ -1,5 +1,10 @@
-// Checks a definition whenever one takes effect, by whichever operation. An operator with wide
-// rights reads an environment for its developers, so nobody may add a source that they cannot read.
+// Checks a definition whenever one is about to take effect, whether by a new value, a moved label,
+// a new tag or a restore. If the check passes, the write gets an extra step, `accept_definition`.
+// A value that becomes current without that step defines no environment.
+//
+// The main rule is that a caller may add only sources that they may read. Environments are often
+// read by a deployment tool with wide permissions. Without the rule, a developer could make
+// `shop/dev/` include `shop/prod/`, and that tool would deliver production's secrets to them.
 import { unmintedArn } from "../../base/arn.ts";
 import {
   definedFolder,
@@ -24,45 +29,50 @@ import { plannedValue } from "../../core/services/secrets/batch-steps.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { findDefinition, readDefinition } from "./definitions.ts";
-import { snapshotOfIncluded } from "./snapshot.ts";
+import { takeSnapshotOfIncluded } from "./snapshot.ts";
 import { Sources } from "./sources.ts";
 
-/** The version that the secret offers as a definition. */
-function offeredVersion(secret: SecretRecord | undefined): string | undefined {
+/** Returns the current version's ID if the secret has the definition tag and is not deleted. */
+function candidateVersion(secret: SecretRecord | undefined): string | undefined {
   if (secret === undefined || secret.deletion !== undefined) return undefined;
   return hasDefinitionTag(secret) ? secret.labels.get(currentLabel) : undefined;
 }
 
-export const acceptanceOf: Environments["acceptanceOf"] = async (
+export const planAcceptance: Environments["acceptanceOf"] = async (
   call,
   { before, after, steps },
 ) => {
   if (after === undefined) return undefined;
   const { name, arn } = after;
-  if (name.endsWith("/") && before?.arn !== arn && findDefinition(call, name) !== undefined) {
+  // A new secret named `shop/prod/` would hide the environment of that name from GetSecretValue.
+  const isCreated = before?.arn !== arn;
+  if (name.endsWith("/") && isCreated && findDefinition(call, name) !== undefined) {
     throw refuseCall("secret_exists", { name });
   }
-  const [folder, versionId] = [definedFolder(name), offeredVersion(after)];
-  if (folder === undefined || versionId === undefined || versionId === offeredVersion(before)) {
+  const folder = definedFolder(name);
+  const versionId = candidateVersion(after);
+  if (folder === undefined || versionId === undefined || versionId === candidateVersion(before)) {
     return undefined;
   }
   const { view } = call.deps.group;
   requireSupport(view, "environments");
-  // A step that repeats a stored version's ID is a retry, and stores nothing.
-  const stored = before?.versions.has(versionId) ? undefined : plannedValue(steps, versionId);
-  const definition = readDefinition(call, after, stored);
+  // A step that repeats the ID of a stored version is a retry and stores nothing. In that case the
+  // stored value must be checked, not the value in the step.
+  const newValue = before?.versions.has(versionId) ? undefined : plannedValue(steps, versionId);
+  const definition = readDefinition(call, after, newValue);
   requireSupport(view, featureOf([folder, ...definition.include]));
   const previous = before && definesEnvironment(before) ? readDefinition(call, before) : undefined;
   const namesake = view.secret(folder);
   if (previous === undefined && namesake !== undefined && !isHiddenTombstone(namesake)) {
     throw refuseCall("definition_invalid", { reason: `a secret has the name ${folder}` });
   }
-  await requireAdditions(call, after, definition, previous);
+  await authorizeAdditions(call, after, definition, previous);
   const sources = [...definition.include, ...definition.uses];
   return { kind: "accept_definition", name, arn, definition: { versionId, sources } };
 };
 
-async function requireAdditions(
+/** Throws a denial unless the caller may add each entry that the previous definition lacks. */
+async function authorizeAdditions(
   call: OperationCall,
   secret: SecretRecord,
   definition: Definition,
@@ -71,48 +81,55 @@ async function requireAdditions(
   const added = (list: "include" | "uses" | "allow"): readonly string[] =>
     definition[list].filter((each) => previous?.[list].includes(each) !== true);
   if (added("allow").length > 0) {
-    // Of the grant levels, only `manage` has this action.
+    // Allowing a variable such as NODE_OPTIONS is for those who manage the folder. PutGrant stands
+    // for that right, because no grant below the level `manage` has this action.
     const resource = { named: secret.name, arn: secret.arn, placed: secret };
     enforce(call, [own({ operation: "PutGrant", context: {} }, resource)]);
   }
-  for (const secretId of added("uses")) requireSecret(call, secretId);
-  for (const folder of added("include")) await requireFolder(call, folder, secret);
+  for (const secretId of added("uses")) requireReadableSecret(call, secretId);
+  for (const folder of added("include")) await requireReadableFolder(call, folder, secret);
 }
 
-function requireSecret(call: OperationCall, secretId: string): void {
+function requireReadableSecret(call: OperationCall, secretId: string): void {
   enforce(call, required(secretRequirements, call, "GetSecretValue", { secretId }));
 }
 
-/** Its future secrets, its present ones, and those that its values may use. */
-async function requireFolder(
+/**
+ * Throws a denial unless the caller may read all that including the folder would bring in: any
+ * secret that is created there later, each present secret, and each secret in the folder's `uses`.
+ */
+async function requireReadableFolder(
   call: OperationCall,
   folder: string,
-  placed: SecretRecord,
+  definedBy: SecretRecord,
 ): Promise<void> {
-  // Only a `*` matches both of these names, which no secret has.
+  // Two impossible names of different lengths stand for the future secrets. A pattern in a policy
+  // can match both only with a `*`.
   const toReadAny = [`${folder}\0`, `${folder}\0\0`].map((name) => {
-    const resource = { named: `${folder}*`, arn: unmintedArn(call.deps.identity, name), placed };
+    const arn = unmintedArn(call.deps.identity, name);
+    const resource = { named: `${folder}*`, arn, placed: definedBy };
     return own({ operation: "GetSecretValue", context: {} }, resource);
   });
   enforce(call, toReadAny);
-  const { folders, used } = await snapshotOfIncluded(call, folder).catch((error: unknown) => {
+  const { folders, used } = await takeSnapshotOfIncluded(call, folder).catch((error: unknown) => {
     if (!(error instanceof ResolveError)) throw error;
     throw refuseCall("definition_invalid", {
       reason: `it cannot include ${folder}. ${error.message}`,
     });
   });
-  const [sources, slices] = [
-    new Sources(call),
-    new WorkSlices(call.deps.clock, call.caller.deadlineMs),
-  ];
+  const sources = new Sources(call);
+  const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
   for (const member of folders.flatMap(({ members }) => members)) {
     if (slices.isOver()) await slices.rest();
     sources.requireReadable(member, {}, folder);
   }
-  for (const secretId of used.keys()) requireSecret(call, secretId);
+  for (const secretId of used.keys()) requireReadableSecret(call, secretId);
 }
 
-/** A single command becomes a batch of one secret, so that it and its acceptance are one entry. */
+/**
+ * Checks a single command, such as that of PutSecretValue. If the command puts a definition into
+ * effect, it is proposed as a batch with `accept_definition`, so that both apply or neither does.
+ */
 export const proposeChecked: Environments["proposeChecked"] = async ({ deps, caller }, command) => {
   const { group, keys, entropy } = deps;
   const call = { deps, caller, keyring: requireKeyring(keys) };
@@ -120,12 +137,14 @@ export const proposeChecked: Environments["proposeChecked"] = async ({ deps, cal
   const counters = { ...group.view.counters(), lastAt: group.stateTime() };
   const outcome = applyStep(group.view, before, command, counters);
   if (!outcome.ok) throw new RefusedError(outcome.refusal);
-  const accepted = await acceptanceOf(call, {
+  const accepted = await planAcceptance(call, {
     before,
     after: outcome.state.secret,
     steps: [command],
   });
   if (accepted === undefined) return undefined;
+  // The batch fails if the secret has changed since the check. An empty string expects that there
+  // is no secret, or no current version.
   const batched = {
     name: command.name,
     expectedArn: before?.arn ?? "",
@@ -133,6 +152,7 @@ export const proposeChecked: Environments["proposeChecked"] = async ({ deps, cal
     expectedChangedAt: before?.changedAt,
     steps: [command, accepted],
   };
+  // Every batch needs a receipt. No retry will look for this one, so its content is a placeholder.
   const receipt = { id: entropy.uuid(), content: new Uint8Array(1) };
   await propose(call, { kind: "change_secrets", secrets: [batched], receipt });
   return outcome.reply;

@@ -1,23 +1,28 @@
-// Lets a few uncached reads run at a time, with principals taking turns. If all ran together, each
-// would get a slice of the thread in turn, and all would miss their deadlines.
+// Limits how many uncached reads of environments run at a time. If a thousand programs started
+// together and all their reads ran at once, each read would get a small part of the thread, and
+// all would miss their deadlines.
+//
+// The other reads wait in one queue for each principal, and the queues take turns. If role A has
+// three waiting reads and role B then adds one, they start in the order A, B, A, A.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Clock } from "../../base/clock.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { quotaKeyOf } from "../../core/access/principal.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
 
-/** Listed in docs/reference/limits.md. One principal may fill half of the queue. */
+/** One principal may use half of `queueBytes`. See docs/reference/limits.md. */
 export const admissionLimits = { running: 4, queueBytes: 32 * 1024 * 1024, bytesPerRead: 8 * 1024 };
 
-interface Line {
+interface Queue {
+  /** Each function starts one waiting read. The oldest read comes first. */
   readonly waiting: Set<() => void>;
   bytes: number;
 }
 
 export class Admission {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  /** The lines of the principals, in the order of their turns. */
-  readonly #lines = new Map<string, Line>();
+  /** Holds the queue of each principal that has a waiting read, in the order of their turns. */
+  readonly #queues = new Map<string, Queue>();
   #bytes = 0;
   running = 0;
   waiting = 0;
@@ -26,7 +31,10 @@ export class Admission {
     this.#clock = clock;
   }
 
-  /** Throws `overloaded` if the queue is full, and `timed_out` if the caller has gone. */
+  /**
+   * Runs `read` when its turn comes. Throws `overloaded` if the queue is full, and `timed_out` if
+   * the caller has cancelled or its deadline has passed by then.
+   */
   async run<Result>(
     caller: Caller,
     requestBytes: number,
@@ -36,7 +44,8 @@ export class Admission {
     if (mustWait) await this.#wait(caller, admissionLimits.bytesPerRead + requestBytes);
     else this.running += 1;
     try {
-      // A long queue of reads that are now cached would otherwise run without a pause.
+      // Waiting reads often find their response in the cache by now, and so never pause. Yield to
+      // the event loop, or a long queue of them would block every other call.
       if (mustWait) await nextTurn();
       if (caller.signal?.aborted === true || this.#clock.monotonicMs() >= caller.deadlineMs) {
         throw refuseCall("timed_out", {});
@@ -48,22 +57,23 @@ export class Admission {
   }
 
   #wait({ principal, signal }: Caller, bytes: number): Promise<void> {
-    const [share, { queueBytes }] = [quotaKeyOf(principal), admissionLimits];
-    const line = this.#lines.get(share) ?? { waiting: new Set(), bytes: 0 };
-    if (this.#bytes + bytes > queueBytes || line.bytes + bytes > queueBytes / 2) {
+    const quotaKey = quotaKeyOf(principal);
+    const { queueBytes } = admissionLimits;
+    const queue = this.#queues.get(quotaKey) ?? { waiting: new Set(), bytes: 0 };
+    if (this.#bytes + bytes > queueBytes || queue.bytes + bytes > queueBytes / 2) {
       throw refuseCall("overloaded", { full: "environment_reads" });
     }
     const count = (sign: 1 | -1): void => {
       this.waiting += sign;
       this.#bytes += sign * bytes;
-      line.bytes += sign * bytes;
+      queue.bytes += sign * bytes;
     };
     return new Promise((resolve, reject) => {
       const leave = (): void => {
         count(-1);
         signal?.removeEventListener("abort", abandon);
-        line.waiting.delete(admit);
-        if (line.waiting.size === 0) this.#lines.delete(share);
+        queue.waiting.delete(admit);
+        if (queue.waiting.size === 0) this.#queues.delete(quotaKey);
       };
       const admit = (): void => {
         leave();
@@ -75,21 +85,22 @@ export class Admission {
       };
       count(1);
       signal?.addEventListener("abort", abandon);
-      line.waiting.add(admit);
-      this.#lines.set(share, line);
+      queue.waiting.add(admit);
+      this.#queues.set(quotaKey, queue);
     });
   }
 
+  /** Gives the slot of a finished read to the first queue, and moves that queue to the back. */
   #handOver(): void {
-    const [next] = this.#lines;
+    const [next] = this.#queues;
     if (next === undefined) {
       this.running -= 1;
       return;
     }
-    const [share, line] = next;
-    this.#lines.delete(share);
-    this.#lines.set(share, line);
-    const [admit] = line.waiting;
+    const [quotaKey, queue] = next;
+    this.#queues.delete(quotaKey);
+    this.#queues.set(quotaKey, queue);
+    const [admit] = queue.waiting;
     admit?.();
   }
 }

@@ -1,38 +1,34 @@
-// An environment as AWS clients see it: a secret with its folder's name, whose value is a JSON
-// object of the resolved variables.
-import { arnSuffix } from "../../base/arn.ts";
-import { epochMs, type EpochMs } from "../../base/ids.ts";
+// Presents an environment as a secret, so that any AWS client can read it. GetSecretValue on
+// `shop/prod/` returns the resolved variables as one JSON object, such as `{"PORT":"3000"}`. This
+// secret is not stored, and has only a current version.
 import { jsonObject } from "../../base/json-object.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { digestOf } from "../../core/crypto/digest.ts";
-import { decodePurged, purgedTable } from "../../core/machine/history.ts";
-import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
-import { isByNode } from "../../core/secrets/history-entry.ts";
-import { hasStoredValue } from "../../core/secrets/owning-service.ts";
-import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
-import { recordsOf } from "../../core/services/all-records.ts";
+import { currentLabel } from "../../core/secrets/secret.ts";
 import type { Environments } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { enforce } from "../../core/services/requirements.ts";
 import { toSeeDefinition } from "./definitions.ts";
 import { resolveAll } from "./resolution.ts";
-import type { Snapshot } from "./snapshot.ts";
+import { ownFolder, type Snapshot } from "./snapshot.ts";
 import { isDescribable } from "./sources.ts";
-import { cachedRead } from "./cached-reads.ts";
+import { readThroughCache } from "./cached-reads.ts";
+import { deriveVersion } from "./version.ts";
 
 export const readAsSecret: Environments["readAsSecret"] = async (call, { name, arn }, choice) => {
   enforce(call, [toSeeDefinition(call, name)]);
   const { label = currentLabel } = choice;
   if (label !== currentLabel) throw refuseCall("label_not_found", { label });
-  // AWS's caches read the version that DescribeSecret named, and fail if it is gone. Only the AWS
-  // API has signed requests.
-  const wanted = call.caller.accessKeyId === undefined ? choice.versionId : undefined;
-  const run = async (reader: OperationCall, snapshot: Snapshot) => {
-    const { versionId, changedAt } = await versionOf(reader, snapshot);
+  // AWS's caching libraries call DescribeSecret and then request the version that it named. They
+  // would fail if the environment changed in between, so an AWS client gets the current version
+  // whichever one it requests. Only requests to the AWS API are signed with an access key.
+  const isAwsClient = call.caller.accessKeyId !== undefined;
+  const wanted = isAwsClient ? undefined : choice.versionId;
+  const run = async (tracked: OperationCall, snapshot: Snapshot) => {
+    const { versionId, changedAt } = await deriveVersion(tracked, snapshot);
     if (wanted !== undefined && wanted !== versionId) {
       throw refuseCall("version_not_found", { versionId: wanted });
     }
-    const values = await resolveAll(reader, snapshot);
+    const values = await resolveAll(tracked, snapshot);
     const secretString = jsonObject(
       Array.from(values, ([variable, value]) => [variable.name, JSON.stringify(value)]),
     );
@@ -44,31 +40,33 @@ export const readAsSecret: Environments["readAsSecret"] = async (call, { name, a
       createdDate: changedAt,
       secretString,
       environment: {
-        sources: sourcesOf(reader, snapshot),
+        sources: listVisibleSources(tracked, snapshot),
         clusterId: call.deps.membership.members().clusterId,
       },
     };
   };
-  const response = await cachedRead(call, {
+  const response = await readThroughCache(call, {
     target: name,
     variant: JSON.stringify(["secret", arn, wanted]),
     run,
   });
+  // The audit record must say that this ARN belongs to an environment, not to a stored secret.
   const { subject } = call.caller;
   if (subject) subject.environments = [...(subject.environments ?? []), arn];
   return response;
 };
 
-function sourcesOf(call: OperationCall, { folders, used }: Snapshot): readonly string[] {
+/** Returns the environment's folders, and the used secrets that the caller may describe. */
+function listVisibleSources(call: OperationCall, { folders, used }: Snapshot): readonly string[] {
   const shown = [...used].filter(([, secret]) => secret && isDescribable(call, secret));
   return [...folders.map(({ prefix }) => prefix), ...shown.map(([name]) => name)];
 }
 
 export const describeAsSecret: Environments["describeAsSecret"] = (call, { name, arn }) => {
   enforce(call, [toSeeDefinition(call, name)]);
-  const run = async (reader: OperationCall, snapshot: Snapshot) => {
-    const { versionId, changedAt } = await versionOf(reader, snapshot);
-    const { createdAt, description } = snapshot.folders.at(-1)?.definedBy ?? {};
+  const run = async (tracked: OperationCall, snapshot: Snapshot) => {
+    const { versionId, changedAt } = await deriveVersion(tracked, snapshot);
+    const { createdAt, description } = ownFolder(snapshot).definedBy ?? {};
     const versionIdsToStages = new Map([[versionId, [currentLabel]]]);
     return {
       arn,
@@ -79,64 +77,5 @@ export const describeAsSecret: Environments["describeAsSecret"] = (call, { name,
       versionIdsToStages,
     };
   };
-  return cachedRead(call, { target: name, variant: `description ${arn}`, run });
+  return readThroughCache(call, { target: name, variant: `description ${arn}`, run });
 };
-
-interface Version {
-  readonly versionId: string;
-  readonly changedAt: EpochMs;
-}
-
-const versions = new WeakMap<Snapshot, Version>();
-
-/**
- * Derived from what replicates, so that all regions agree. It covers the times of changes and of
- * deletions, so that it does not recur when a change is undone.
- */
-export async function versionOf(call: OperationCall, snapshot: Snapshot): Promise<Version> {
-  const known = versions.get(snapshot);
-  if (known !== undefined) return known;
-  const { folders, used, inner } = snapshot;
-  const secrets = [
-    ...folders.flatMap((each) => [each.definedBy, ...each.members]),
-    ...used.values(),
-  ]
-    .filter((secret) => secret !== undefined)
-    .filter(hasStoredValue);
-  const purges = await Promise.all(folders.map(({ prefix }) => lastPurge(call, snapshot, prefix)));
-  const times = [...secrets, ...inner].map((each) => each.deletion?.requestedAt ?? each.changedAt);
-  const changedAt = epochMs(Math.max(...purges, ...times));
-  const stamps = secrets.filter(({ deletion }) => deletion === undefined).map(stampOf);
-  const digest = digestOf([changedAt, ...stamps].join("\n"));
-  const version = {
-    changedAt,
-    versionId: digest.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5"),
-  };
-  versions.set(snapshot, version);
-  return version;
-}
-
-function stampOf({ name, arn, labels, changedAt }: SecretRecord): string {
-  return `${name} ${arnSuffix(arn)} ${labels.get(currentLabel) ?? ""} ${changedAt}`;
-}
-
-/**
- * A permanently deleted secret has no record that could show when the environment changed. What a
- * failover lost is no change, and must not make a client give up the values that it holds: neither
- * a creation that a node has removed, nor a deletion that its secret has survived.
- */
-async function lastPurge(
-  call: OperationCall,
-  { contains }: Snapshot,
-  prefix: string,
-): Promise<number> {
-  const { view } = call.deps.group;
-  let last = 0;
-  for await (const record of recordsOf(view, purgedTable, prefix)) {
-    const { name, arn, by, deletedAt } = decodePurged(record);
-    if (!contains(name) || isByNode({ by })) continue;
-    const secret = view.secret(name, "once");
-    if (secret?.arn !== arn || isEmptied(secret)) last = Math.max(last, deletedAt);
-  }
-  return last;
-}

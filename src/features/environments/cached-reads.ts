@@ -1,28 +1,38 @@
-// The one way in which a caller's read of an environment is served: from the cache, or in its turn.
-// The call's barrier and the operation's own requirements have passed by then.
-import { quotaKeyOf } from "../../core/access/principal.ts";
+// Serves a read of an environment from the node's cache, or else computes and caches the response.
+// The call has already passed the read barrier and the operation's own requirements.
+//
+// A cache hit returns the same response as an uncached read would, and reports the same versions to
+// the audit log. Two rules keep the response correct:
+//
+// 1. An entry is valid only while its folders and used secrets are unchanged (read-cache.ts). A
+//    change of a key, a principal or another record of the region invalidates all entries.
+// 2. A response is reused only for a caller whom the policies treat alike (cache-keys.ts).
+//
+// The snapshot of the environment's records is cached separately, because every caller can use it.
+// For example, the first read of `shop/prod/` by role/api caches a snapshot and a response. Further
+// sessions of role/api get that response. A read by user/ann reuses only the snapshot, and
+// authorizes each secret for her. A write to `shop/prod/PORT` invalidates all of these entries.
 import type { Metric } from "../../core/observability/node-metrics.ts";
-import { dayMs } from "../../core/secrets/limits.ts";
 import type { Authorize } from "../../core/services/authorization/authorization.ts";
 import type { RequestSubject } from "../../core/services/authorization/caller.ts";
-import { effectivePolicies } from "../../core/services/authorization/effective-policies.ts";
-import { callerKeysOf } from "../../core/services/authorization/evaluation.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
 import { Admission } from "./admission.ts";
+import { buildCacheKeys, buildSnapshotKey, type CacheableRequest } from "./cache-keys.ts";
 import { ReadCache, type Validity } from "./read-cache.ts";
 import { withSnapshot } from "./resolution.ts";
 import { takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
 
-interface Reads {
+interface NodeReads {
   readonly cache: ReadCache;
   readonly admission: Admission;
 }
 
-/** A process may run several nodes, and each has its own `access`. */
-const byNode = new WeakMap<object, Reads>();
+/** One process may run several nodes. A node's `deps.access` object identifies it in this map. */
+const byNode = new WeakMap<object, NodeReads>();
 
-export function readsOf({ access, clock }: ServiceDeps): Reads {
+/** Returns the node's cache and its queue of uncached reads, and creates them on first use. */
+export function readsOf({ access, clock }: ServiceDeps): NodeReads {
   let reads = byNode.get(access);
   if (reads === undefined) {
     reads = { cache: new ReadCache(), admission: new Admission(clock) };
@@ -31,93 +41,110 @@ export function readsOf({ access, clock }: ServiceDeps): Reads {
   return reads;
 }
 
-interface Read<Result> {
-  readonly target: Target;
-  /** Everything else in the request that the result depends on. */
-  readonly variant: string;
+interface Read<Result> extends CacheableRequest {
+  /** Computes the response. It must authorize through the call that it is given. */
   readonly run: (call: OperationCall, snapshot: Snapshot) => Promise<Result>;
-  /** False if the result depends on more than the snapshot and the decisions of policies. */
+  /** Must return false if the result depends on more than the snapshot and access decisions. */
   readonly isReusable?: (result: Result) => boolean;
 }
 
-export async function cachedRead<Result extends object>(
+export async function readThroughCache<Result extends object>(
   call: OperationCall,
   read: Read<Result>,
 ): Promise<Result> {
   const { deps, caller } = call;
+  // A simulated call has its own `authorize`, which must see every decision and may decide
+  // differently. Such a call therefore neither uses nor fills the cache.
   if (deps.isSimulated) return withSnapshot(call, read.target, (each) => read.run(call, each));
-  // A read in progress may be older than this call's barrier, so only finished ones are shared.
-  return (
-    lookUp(call, read) ??
-    readsOf(deps).admission.run(
-      caller,
-      4 * (read.variant.length + String(read.target).length),
-      async () => lookUp(call, read) ?? fill(call, read),
-    )
-  );
+  const cached = lookUp(call, read);
+  if (cached !== undefined) return cached;
+  // This call must not join an equal read that is in progress, because that read may have begun
+  // before a write that this caller must see. It looks in the cache again when its turn comes.
+  const readInTurn = async (): Promise<Result> => lookUp(call, read) ?? readAndStore(call, read);
+  const requestBytes = 4 * (read.variant.length + String(read.target).length);
+  return readsOf(deps).admission.run(caller, requestBytes, readInTurn);
 }
 
 function lookUp<Result>(call: OperationCall, read: Read<Result>): Result | undefined {
   const { cache } = readsOf(call.deps);
-  const keys = keysOf(call, read);
-  const { conditionKeys } = (keys && cache.get(call, keys.policies)) ?? {};
-  const { encrypted, reads } =
-    (keys && conditionKeys && cache.get(call, keys.result(conditionKeys))) ?? {};
-  if (encrypted === undefined) return undefined;
+  const keys = buildCacheKeys(call, read);
+  if (keys === undefined) return undefined;
+  const conditionKeys = cache.get(call, keys.forConditions)?.conditionKeys;
+  if (conditionKeys === undefined) return undefined;
+  const entry = cache.get(call, keys.forResponse(conditionKeys));
+  if (entry?.encrypted === undefined) return undefined;
   cache.hits += 1;
-  addReads(call, reads);
-  return cache.decrypt(call, encrypted) as Result;
+  addReads(call, entry.reads);
+  return cache.decrypt(call, entry.encrypted) as Result;
 }
 
-async function fill<Result extends object>(
+async function readAndStore<Result extends object>(
   call: OperationCall,
   read: Read<Result>,
 ): Promise<Result> {
-  const { deps, caller } = call;
-  const { cache } = readsOf(deps);
+  const { cache } = readsOf(call.deps);
   cache.misses += 1;
-  const [first, consulted, subject] = [keysOf(call, read), new Set<string>(), {} as RequestSubject];
-  const authorize: Authorize = (requester, action, resource) =>
-    deps.authorize(requester, action, resource, consulted);
-  const tracked = callWith(call, { deps: { ...deps, authorize }, caller: { ...caller, subject } });
+  const keysAtStart = buildCacheKeys(call, read);
+  const { tracked, consulted, subject } = trackCall(call);
+  // The response is valid for as long as the snapshot from which the last attempt computed it.
   let validity: Validity = { mark: -1, sources: [] };
-  const result = await withSnapshot(
-    call,
-    read.target,
-    (snapshot) => read.run(tracked, snapshot),
-    async () => {
-      const taken = await cachedSnapshot(call, read.target);
-      validity = taken;
-      return taken.snapshot;
-    },
-  );
-  const [{ reads }, conditionKeys] = [subject, [...consulted].sort()];
+  const take = async (): Promise<Snapshot> => {
+    const taken = await findOrTakeSnapshot(call, read.target);
+    validity = taken;
+    return taken.snapshot;
+  };
+  const result = await withSnapshot(call, read.target, (each) => read.run(tracked, each), take);
+  const { reads } = subject;
   addReads(call, reads);
-  // A grant may have expired during the read, or a condition on the time may have changed.
-  const key = keysOf(call, read)?.result(conditionKeys);
-  if (first && key === first.result(conditionKeys) && read.isReusable?.(result) !== false) {
-    cache.set(call, first.policies, validity, { conditionKeys });
+
+  // If a grant expired during the read, or a policy consulted the time and the time has moved on,
+  // the key has changed. The response may then be wrong for either key, so it is not stored.
+  const conditionKeys = [...consulted].sort();
+  const key = buildCacheKeys(call, read)?.forResponse(conditionKeys);
+  const isKeyUnchanged =
+    keysAtStart !== undefined && key === keysAtStart.forResponse(conditionKeys);
+  if (isKeyUnchanged && read.isReusable?.(result) !== false) {
+    cache.set(call, keysAtStart.forConditions, validity, { conditionKeys });
     cache.set(call, key, validity, { reads, encrypted: cache.encrypt(call, result) });
   }
   return result;
 }
 
-async function cachedSnapshot(
+/**
+ * Returns a copy of the call as `tracked`. A read through that copy leaves the condition keys that
+ * its policies looked at in `consulted`, and the versions that it read in `subject`.
+ */
+function trackCall(call: OperationCall) {
+  const { deps, caller } = call;
+  const consulted = new Set<string>();
+  const subject: RequestSubject = {};
+  const authorize: Authorize = (requester, action, resource) =>
+    deps.authorize(requester, action, resource, consulted);
+  const tracked = callWith(call, { deps: { ...deps, authorize }, caller: { ...caller, subject } });
+  return { tracked, consulted, subject };
+}
+
+async function findOrTakeSnapshot(
   call: OperationCall,
   target: Target,
 ): Promise<Validity & { snapshot: Snapshot }> {
-  const [{ cache }, key] = [readsOf(call.deps), targetKey(call, target)];
+  const { cache } = readsOf(call.deps);
+  const key = buildSnapshotKey(call, target);
   const known = cache.get(call, key);
   if (known?.snapshot) return { ...known, snapshot: known.snapshot };
+  // Take the mark first, so that a write during the listing invalidates the new entry.
   const mark = call.deps.group.view.changes.mark();
-  const snapshot = await takeSnapshot(detached(call), target);
+  const snapshot = await takeSnapshot(detachFromConnection(call), target);
   const sources = [...snapshot.folders.map(({ prefix }) => prefix), ...snapshot.used.keys()];
   cache.set(call, key, { mark, sources }, { snapshot });
   return { mark, sources, snapshot };
 }
 
-/** A snapshot retains its call, and a caller's callbacks would retain its connection. */
-function detached({
+/**
+ * Copies the call without the caller's callbacks. A cached snapshot refers to the call that took
+ * it, and those callbacks would keep the caller's connection in memory.
+ */
+function detachFromConnection({
   deps,
   caller: { principal, requestId, deadlineMs },
 }: OperationCall): OperationCall {
@@ -130,46 +157,10 @@ function detached({
   };
 }
 
-function targetKey({ caller }: OperationCall, target: Target): string {
-  return JSON.stringify([target, caller.principal.signedFor]);
-}
-
 /**
- * Grants expire without a log entry, so each read finds the caller's policies again. The day is in
- * the key because only an uncached read notes the last access of its secrets.
+ * Reports the versions that a response was built from to the audit log. The array is not copied
+ * unless that is necessary, because the log recognizes a repeated read fastest by its identity.
  */
-function keysOf(call: OperationCall, { target, variant }: Pick<Read<never>, "target" | "variant">) {
-  const [{ known, region, clock }, { caller }] = [call.deps.access, call];
-  const [{ principal }, now] = [caller, clock.now()];
-  const effective = effectivePolicies(principal, known, now);
-  if (typeof effective === "string") return undefined;
-  const { identity, boundary, session = [] } = effective;
-  const ids = [identity, boundary ? [boundary] : [], session].map((layer) =>
-    layer.map(({ policy }) => idOf(policy)),
-  );
-  const policies = [
-    targetKey(call, target),
-    variant,
-    principal.kind,
-    quotaKeyOf(principal),
-    Math.floor(now / dayMs),
-    ...ids,
-  ].join("\n");
-  const valuesOf = callerKeysOf(caller, { known, effective, region, now });
-  const result = (conditionKeys: readonly string[]): string =>
-    `${policies}\n${JSON.stringify(conditionKeys.map((key) => [key, valuesOf(key)]))}`;
-  return { policies, result };
-}
-
-const policyIds = new WeakMap<object, number>();
-let lastPolicyId = 0;
-
-function idOf(policy: object): number | undefined {
-  if (!policyIds.has(policy)) policyIds.set(policy, (lastPolicyId += 1));
-  return policyIds.get(policy);
-}
-
-/** The audit log recognizes a repeat cheaply if it gets the same array. */
 function addReads({ caller: { subject } }: OperationCall, reads: RequestSubject["reads"]): void {
   if (subject && reads) subject.reads = subject.reads ? [...subject.reads, ...reads] : reads;
 }

@@ -1,4 +1,6 @@
-// Finds and reads definitions. One holds no credential, so reading it needs no right to its key.
+// Finds and reads the definitions of environments, and says which permissions guard them. The
+// definition of `shop/prod/` is the secret `shop/prod/.environment`. A definition holds no
+// credential, so a caller needs no permission on the key that encrypts it.
 import { unmintedArn } from "../../base/arn.ts";
 import { assert } from "../../base/assert.ts";
 import {
@@ -25,12 +27,19 @@ import { environmentOf, lookUpSecret } from "../../core/services/secrets/find-se
 import { openStored } from "../../core/services/secrets/read-secret.ts";
 import { secretResource } from "../../core/services/secrets/requirements.ts";
 
+const indexPageSize = 256;
+
+/** Returns the secret that defines the folder as an environment, without checking permissions. */
 export function findDefinition(call: CallerInState, folder: string): SecretRecord | undefined {
   const { secret } = lookUpSecret(call, definitionName(folder));
   return secret && definesEnvironment(secret) ? secret : undefined;
 }
 
-/** An application's policy often allows only GetSecretValue, which shows the definition anyway. */
+/**
+ * Returns the permission that the caller needs to see a folder's definition. That is normally
+ * DescribeSecret. GetSecretValue is accepted instead, because an application's policy often allows
+ * nothing else, and that action reveals the definition anyway.
+ */
 export function toSeeDefinition(call: CallerInState, folder: string): Permission {
   const context = { secretId: definitionName(folder) };
   const resource = secretResource(call, context);
@@ -39,7 +48,11 @@ export function toSeeDefinition(call: CallerInState, folder: string): Permission
   return !isMet(call, [describe]) && isMet(call, [read]) ? read : describe;
 }
 
-/** GetEnvironment needs no Allow on the environment's ARN, but a Deny there stops the read. */
+/**
+ * Returns the permissions that GetEnvironment needs before it reads any value. The first is the
+ * permission to see the definition. If the definition exists, the second concerns the environment's
+ * own ARN: the caller needs no Allow on that ARN, but a Deny stops the read.
+ */
 export function toReadEnvironment(call: CallerInState, folder: string): readonly Permission[] {
   const toSee = toSeeDefinition(call, folder);
   const resource = toSee.resource && { ...toSee.resource, readFor: { environment: folder } };
@@ -56,18 +69,26 @@ export function maySeeDefinition(call: CallerInState, folder: string): boolean {
   return isMet(call, [toSeeDefinition(call, folder)]);
 }
 
-/** Throws `definition_invalid` and `decryption_failed`. `planned`: a value not yet stored. */
+/**
+ * Decrypts and parses the secret's current value as a definition. If a batch has yet to store that
+ * value, pass it as `planned`. Throws `definition_invalid` and `decryption_failed`.
+ */
 export function readDefinition(
   call: OperationCall,
   secret: SecretRecord,
   planned?: SealedValue,
 ): Definition {
-  const text = decrypted(call, secret, secret.labels.get(currentLabel) ?? "", planned);
-  const parsed = parseDefinition(folderOf(secret.name), typeof text === "string" ? text : "");
+  const versionId = secret.labels.get(currentLabel);
+  assert(versionId !== undefined, "a definition has a current version");
+  const value = decrypted(call, secret, versionId, planned);
+  // A binary value gets the same error as empty text: it is not a JSON object.
+  const text = typeof value === "string" ? value : "";
+  const parsed = parseDefinition(folderOf(secret.name), text);
   if (typeof parsed === "string") throw refuseCall("definition_invalid", { reason: parsed });
   return parsed;
 }
 
+/** Decrypts one version of a secret. This function neither authorizes nor audits the read. */
 export function decrypted(
   call: OperationCall,
   secret: SecretRecord,
@@ -79,27 +100,34 @@ export function decrypted(
   return contentOf(plaintext.reveal());
 }
 
-/** Throws `index_rebuilding`: an incomplete index would silently leave secrets out. */
-export async function indexPage(
+/**
+ * Reads one page of an index. Throws `index_rebuilding` while the index is incomplete, because the
+ * page could then silently lack secrets.
+ */
+export async function readIndexPage(
   view: QueryView,
   index: "name" | "environment",
   prefix: string,
   after: IndexPlace | undefined,
 ): Promise<{ readonly entries: readonly IndexedName[]; readonly isLast: boolean }> {
-  const [wasComplete, limit] = [view.isIndexComplete(), 256];
+  const wasComplete = view.isIndexComplete();
+  const limit = indexPageSize;
   const entries = await view.indexed({ index, prefix, after, limit, direction: "ascending" });
   if (!wasComplete || !view.isIndexComplete()) throw refuseCall("index_rebuilding", {});
   return { entries, isLast: entries.length < limit };
 }
 
-/** The entries of the index `environment`. Each must still be checked with `findDefinition`. */
+/**
+ * Yields the entries of the index `environment` that have the prefix. An entry is only a candidate:
+ * use `findDefinition` to confirm that its secret defines an environment now.
+ */
 export async function* indexedDefinitions(
   view: QueryView,
   prefix: string,
   start?: IndexPlace,
 ): AsyncGenerator<IndexedName> {
   for (let after = start; ;) {
-    const { entries, isLast } = await indexPage(view, "environment", prefix, after);
+    const { entries, isLast } = await readIndexPage(view, "environment", prefix, after);
     yield* entries;
     if (isLast) return;
     after = entries.at(-1);

@@ -1,12 +1,12 @@
-// Environments: folders with a definition, which every client reads as one. See DESIGN.md.
+// Declares the feature that reads a folder of secrets as one set of variables. See DESIGN.md.
 import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
 import { handlersIn } from "../../core/services/handlers-in.ts";
 import { onListing } from "../../core/services/requirements.ts";
-import { acceptanceOf, proposeChecked } from "./accept-definitions.ts";
+import { planAcceptance, proposeChecked } from "./accept-definitions.ts";
 import { describeAsSecret, readAsSecret } from "./as-secret.ts";
 import { getEnvironment, toGetEnvironment } from "./get-environment.ts";
 import { listEnvironments } from "./list-environments.ts";
-import { needsOf } from "./needs.ts";
+import { findNeeds } from "./needs.ts";
 import { readMetrics } from "./cached-reads.ts";
 import { reviewBatch } from "./review-batch.ts";
 
@@ -16,10 +16,10 @@ export const environments = defineFeature({
   name: "environments",
   requirements: { GetEnvironment: toGetEnvironment, ListEnvironments: onListing },
   environments: {
-    acceptanceOf,
+    acceptanceOf: planAcceptance,
     proposeChecked,
     reviewBatch,
-    needsOf,
+    needsOf: findNeeds,
     readAsSecret,
     describeAsSecret,
   },

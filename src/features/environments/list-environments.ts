@@ -1,4 +1,5 @@
-// ListEnvironments: by folder, or those that depend on one source.
+// The handler of ListEnvironments. It lists the environments under a prefix, or those that include
+// or use one source, and leaves out any whose definition the caller may not see.
 import { PageBudget } from "../../contract/codec.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { folderOf } from "../../contract/references.ts";
@@ -9,7 +10,7 @@ import type { Handler } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { readsOf } from "./cached-reads.ts";
-import { checkEnvironment } from "./check-batch.ts";
+import { checkEnvironment } from "./problems.ts";
 import {
   findDefinition,
   indexedDefinitions,
@@ -19,22 +20,26 @@ import {
 import { SourceCache } from "./sources.ts";
 
 const pageSize = 100;
-/** With `check`, a page takes no further environment after this time. */
+/** With `check`, a page ends after this time, as soon as it has at least one environment. */
 const checkingMs = 500;
 
 export const listEnvironments: Handler<"ListEnvironments"> = async (call, request) => {
+  // The empty prefix matches every environment.
   const { prefix: wanted = "", source } = request;
   const listing = { operation: "ListEnvironments", query: [wanted, source] } as const;
   const lookup = source === undefined ? environmentTerm(wanted) : sourceTerm(source);
   const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
   const budget = new PageBudget("ListEnvironments");
   const environments: NonNullable<ResponseOf<"ListEnvironments">["environments"]>[number][] = [];
-  const [cache, untilMs] = [new SourceCache(), call.deps.clock.monotonicMs() + checkingMs];
-  const checked = (folder: string) =>
+  const cache = new SourceCache();
+  const untilMs = call.deps.clock.monotonicMs() + checkingMs;
+  // A check costs as much as an uncached read, so it waits in the same queue.
+  const checkInTurn = (folder: string) =>
     readsOf(call.deps).admission.run(call.caller, 0, () =>
       planUntilApplied({}, () => checkEnvironment(call, folder, cache)),
     );
-  // The token was encrypted by this function, and depends only on what the caller was shown.
+  // The cast is safe because this function encrypted the token. The token holds the position of
+  // the last environment that was returned, so it reveals nothing about hidden ones.
   let after = openPosition(call, listing, request.nextToken) as IndexPlace | undefined;
   for await (const { name, ...place } of indexedDefinitions(call.deps.group.view, lookup, after)) {
     if (slices.isOver()) await slices.rest();
@@ -45,7 +50,7 @@ export const listEnvironments: Handler<"ListEnvironments"> = async (call, reques
     const definition = readDefinition(call, secret);
     const isLate = request.check === true && call.deps.clock.monotonicMs() > untilMs;
     const isFull = environments.length >= (isLate ? 1 : pageSize);
-    const check = request.check === true && !isFull ? await checked(prefix) : undefined;
+    const check = request.check === true && !isFull ? await checkInTurn(prefix) : undefined;
     const entry = { prefix, definition, definitionVersionId, ...(check && { check }) };
     if (isFull || !budget.takes({ environments: [entry] })) {
       return { environments, nextToken: sealPosition(call, listing, after) };

@@ -1,5 +1,12 @@
-// An environment is served whole or not at all, so a reader who lacks one newly needed secret loses
-// all of it.
+// Finds the readers whom a batch would lock out of an environment. An environment is served whole
+// or not at all, so a reader who lacks one newly needed secret loses every variable.
+//
+// For example, role/api may read only `shop/prod/`, and a batch makes that environment include
+// `shared/`. The role may read all that is needed now, but not `shared/HOST`, so it is locked out.
+// The finding also says whether sharing `shared/` with the environment's readers would help.
+//
+// The search simulates the reads of each principal that the caller may inspect. If it cannot cover
+// all principals, or runs out of time, it says so with `hasUncheckedReaders`.
 import { definitionName } from "../../contract/environment-definition.ts";
 import { sharedFolderOf } from "../../base/share-holders.ts";
 import { compileGrant } from "../../core/access/grant-policy.ts";
@@ -8,6 +15,7 @@ import type { Principal } from "../../core/access/principal.ts";
 import type { Authorize } from "../../core/services/authorization/authorization.ts";
 import { effectivePolicies } from "../../core/services/authorization/effective-policies.ts";
 import type { CallersAround } from "../../core/services/extensions.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
 import { predicting } from "../../core/services/prediction/predict.ts";
 import { isMet, required, type CallerInState } from "../../core/services/requirements.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
@@ -18,28 +26,56 @@ import { isShared, visibleUses } from "./needs.ts";
 import type { Outline } from "./outline.ts";
 import type { PlannedBatch } from "./planned-batch.ts";
 import type { Link } from "./resolution.ts";
+import { ownFolder } from "./snapshot.ts";
 import { toRead, type Version } from "./sources.ts";
 
-/** `ms` is for a whole batch. Listed in docs/reference/limits.md. */
+/**
+ * `lockOuts` applies to each environment, and `ms` to all environments of a batch together. See
+ * docs/reference/limits.md.
+ */
 const limits = { lockOuts: 1_000, ms: 2_000 };
 
+/** A need is a secret to which a reader must have access in order to read the environment. */
 interface Need {
   readonly name: string;
   readonly version: Version;
-  /** The folder of the environment that has the secret, or else the secret's own name. */
+  /** This is the own or included folder that holds the secret, or else the secret's name. */
   readonly source: string;
+}
+
+interface ChangedNeeds {
+  /** Holds the needs before the batch, by the names of their secrets. */
+  readonly present: ReadonlyMap<string, Need>;
+  readonly added: readonly Need[];
+  /** Names the new `uses` that may be needed, because an unreadable value could refer to them. */
+  readonly possible: readonly string[];
+  /** Names the folders and secrets outside its own folder that the environment begins to need. */
+  readonly newSources: readonly string[];
+}
+
+interface Search {
+  readonly lockOuts: readonly LockOut[];
+  /** A search is complete if it has tried every principal. */
+  readonly isComplete: boolean;
 }
 
 type Findings = Pick<
   EnvironmentEffect,
   "newSources" | "lockedOut" | "omittedLockOuts" | "hasUncheckedReaders"
-> & { readonly quoted: readonly Link[] };
+> & {
+  /** Naming a new source reveals a reference in these values, so they must be audited. */
+  readonly quoted: readonly Link[];
+};
 
+/** One instance serves all environments of a batch, so that they have one time limit. */
 export class LockOuts {
   readonly #callersAround: CallersAround | undefined;
-  readonly #call: PlannedBatch["before"]["call"];
-  /** Each principal is denied this secret now, and other environments often need it too. */
-  readonly #denied = new Map<Principal, string>();
+  readonly #call: OperationCall;
+  /**
+   * Remembers for each principal one secret that it may not read now. The principal is no reader of
+   * any other environment that needs this secret, so the search can skip it there.
+   */
+  readonly #deniedSecrets = new Map<Principal, string>();
   #spentMs = 0;
 
   constructor({ before: { call } }: PlannedBatch) {
@@ -48,142 +84,176 @@ export class LockOuts {
   }
 
   async find(before: Outline, after: Outline): Promise<Findings> {
-    const { home } = after;
-    const [had, has] = [needsIn(before), needsIn(after)];
-    const declared = new Set([
-      ...before.snapshot.folders.map(({ prefix }) => prefix),
-      ...before.snapshot.used.keys(),
-    ]);
-    // An unreadable value may refer to any of the new `uses`.
-    const isUnknown = [...after.links.values()].some((each) => after.isWithheld(each));
-    const possible = (isUnknown ? visibleUses(after.state.call, after.snapshot) : []).filter(
-      (name) => !declared.has(name) && !has.has(name),
-    );
-    // `run` needs no right on a first definition that has no sources.
-    const hasSources =
-      (after.snapshot.folders.at(-1)?.definedBy?.definition?.sources.length ?? 0) > 0;
-    const [definition, hadSources] = [definitionName(home), declared.size > 1];
-    if (!hasSources) has.delete(definition);
-    if (!hadSources && had.size > 1) had.delete(definition);
-    const added = [...has.values()].filter(({ name }) => !had.has(name));
-    const known = new Set(Array.from(had.values(), ({ source }) => source));
-    const included = after.snapshot.folders
-      .map(({ prefix }) => prefix)
-      .filter((each) => !declared.has(each));
-    const sources = [
-      ...new Set([...included, ...possible, ...added.map(({ source }) => source)]),
-    ].filter((each) => !known.has(each) && !each.startsWith(home));
-    const isNew = (id: string): boolean => sources.includes(after.links.get(id)?.name ?? "");
-    const found =
-      added.length > 0 && had.size > 0
-        ? await this.#lacking(before, after, had, added)
-        : { all: [], isWhole: true };
+    const needs = compareNeeds(before, after);
+    const { present, added, possible, newSources } = needs;
+    // An environment without present needs is new or empty, and so has no readers to lose.
+    const couldLockOut = added.length > 0 && present.size > 0;
+    const { lockOuts, isComplete } = couldLockOut
+      ? await this.#search(before, after, needs)
+      : { lockOuts: [], isComplete: true };
+    const isNewSource = (id: string): boolean => {
+      const link = after.links.get(id);
+      return link !== undefined && newSources.includes(link.name);
+    };
     return {
-      newSources: sources.map((source) => ({
+      newSources: newSources.map((source) => ({
         source,
-        isShared: isShared(this.#call, home, source),
+        isShared: isShared(this.#call, after.home, source),
       })),
-      lockedOut: found.all.slice(0, limits.lockOuts),
-      omittedLockOuts: Math.max(0, found.all.length - limits.lockOuts),
-      hasUncheckedReaders: !found.isWhole || possible.length > 0,
-      quoted: [...after.links.values()].filter(({ refersTo }) => [...refersTo].some(isNew)),
+      lockedOut: lockOuts.slice(0, limits.lockOuts),
+      omittedLockOuts: Math.max(0, lockOuts.length - limits.lockOuts),
+      hasUncheckedReaders: !isComplete || possible.length > 0,
+      quoted: [...after.links.values()].filter(({ refersTo }) => [...refersTo].some(isNewSource)),
     };
   }
 
-  async #lacking(
+  /** Finds the principals that meet every present need, but not every added one. */
+  async #search(
     before: Outline,
     after: Outline,
-    had: ReadonlyMap<string, Need>,
-    added: readonly Need[],
-  ) {
+    { present, added }: ChangedNeeds,
+  ): Promise<Search> {
     const { deps, caller } = this.#call;
-    const [slices, startMs] = [
-      new WorkSlices(deps.clock, caller.deadlineMs),
-      deps.clock.monotonicMs() - this.#spentMs,
-    ];
-    const { callers = [], isPartial = true } = (await this.#callersAround?.(after.home)) ?? {};
-    const inheritedFirst = [...had.values()].sort(
+    const slices = new WorkSlices(deps.clock, caller.deadlineMs);
+    const startMs = deps.clock.monotonicMs() - this.#spentMs;
+    const candidates = await this.#callersAround?.(after.home);
+    if (candidates === undefined) return { lockOuts: [], isComplete: false };
+    // Inherited secrets are tried first, because other environments can reuse a denial of one.
+    const inheritedFirst = [...present.values()].sort(
       (one, other) => Number(one.source === after.home) - Number(other.source === after.home),
     );
-    // An environment without variables is served to a holder of `list`, who is no reader.
-    const present =
-      had.size > 1 ? inheritedFirst : inheritedFirst.map((each) => ({ ...each, source: "" }));
-    const all: LockOut[] = [];
-    for (const [name, principal] of callers) {
+    const lockOuts: LockOut[] = [];
+    for (const [name, principal] of candidates.callers) {
       if (slices.isOver()) await slices.rest();
       this.#spentMs = deps.clock.monotonicMs() - startMs;
-      if (this.#spentMs > limits.ms) return { all, isWhole: false };
-      if (had.has(this.#denied.get(principal) ?? "")) continue;
-      const [now, then] = [callAs(before, principal), callAs(after, principal)];
-      if (added.every((each) => mayRead(then, each))) continue;
-      const denied = present.find((each) => !mayRead(now, each));
-      if (denied?.source) this.#denied.set(principal, denied.name);
-      const lacked = denied ? [] : added.filter((each) => !mayRead(then, each));
-      all.push(...lockOutsOf(name, then, after, lacked));
+      if (this.#spentMs > limits.ms) return { lockOuts, isComplete: false };
+      const deniedSecret = this.#deniedSecrets.get(principal);
+      if (deniedSecret !== undefined && present.has(deniedSecret)) continue;
+      const callBefore = simulateCall(before, principal);
+      const callAfter = simulateCall(after, principal);
+      if (added.every((each) => meetsNeed(callAfter, each))) continue;
+      if (this.#findUnmetNeed(callBefore, inheritedFirst) !== undefined) continue;
+      const unmet = added.filter((each) => !meetsNeed(callAfter, each));
+      lockOuts.push(...describeLockOuts(name, callAfter, after, unmet));
     }
-    return { all, isWhole: !isPartial };
+    return { lockOuts, isComplete: !candidates.isPartial };
+  }
+
+  /** Returns a present need that the principal does not meet, which shows that it is no reader. */
+  #findUnmetNeed(call: CallerInState, present: readonly Need[]): Need | undefined {
+    // An environment without variables needs only its definition, which even a grant of `list`
+    // lets a principal see. To count as a reader, the principal must be able to read that secret.
+    if (present.length === 1) return present.find((each) => !mayReadSecret(call, each));
+    const unmet = present.find((each) => !meetsNeed(call, each));
+    if (unmet !== undefined) this.#deniedSecrets.set(call.caller.principal, unmet.name);
+    return unmet;
   }
 }
 
-function lockOutsOf(
-  name: string,
-  then: CallerInState,
-  after: Outline,
-  lacked: readonly Need[],
-): readonly LockOut[] {
-  const all: LockOut[] = [];
-  for (const source of new Set(lacked.map((each) => each.source))) {
-    const secrets = lacked.filter((each) => each.source === source);
-    const shared = withShare(then, after.home, source);
-    all.push({
-      principal: name,
-      source,
-      ...(after.visible(secrets[0]?.name ?? "") && { secret: secrets[0]?.name ?? "" }),
-      isLiftedByShare: shared !== undefined && secrets.every((each) => mayRead(shared, each)),
-    });
-  }
-  return all;
+function compareNeeds(before: Outline, after: Outline): ChangedNeeds {
+  const { home } = after;
+  const present = listNeeds(before);
+  const future = listNeeds(after);
+  const declaredBefore = new Set([...listFolders(before), ...before.snapshot.used.keys()]);
+
+  const hasUnknownReferences = [...after.links.values()].some((each) => after.isWithheld(each));
+  const uses = hasUnknownReferences ? visibleUses(after.state.call, after.snapshot) : [];
+  const possible = uses.filter((name) => !declaredBefore.has(name) && !future.has(name));
+
+  // `holdfast run` needs no access to a definition that has no sources, so such a definition is no
+  // need. It is kept if it is the only present need, because nothing else identifies the readers.
+  const definition = definitionName(home);
+  const sourcesAfter = ownFolder(after.snapshot).definedBy?.definition?.sources ?? [];
+  const hadSources = declaredBefore.size > 1;
+  if (sourcesAfter.length === 0) future.delete(definition);
+  if (!hadSources && present.size > 1) present.delete(definition);
+  const added = [...future.values()].filter(({ name }) => !present.has(name));
+
+  const presentSources = new Set(Array.from(present.values(), ({ source }) => source));
+  const newlyIncluded = listFolders(after).filter((each) => !declaredBefore.has(each));
+  const sources = new Set([...newlyIncluded, ...possible, ...added.map(({ source }) => source)]);
+  const newSources = [...sources].filter(
+    (each) => !presentSources.has(each) && !each.startsWith(home),
+  );
+  return { present, added, possible, newSources };
 }
 
-function needsIn({ links, snapshot, home }: Outline): Map<string, Need> {
+function listFolders({ snapshot }: Outline): string[] {
+  return snapshot.folders.map(({ prefix }) => prefix);
+}
+
+/** Returns the definition and every secret that a variable needs, by name. */
+function listNeeds(outline: Outline): Map<string, Need> {
+  const { links, snapshot, home } = outline;
   const needs = new Map<string, Need>();
-  const folders = snapshot.folders
-    .map(({ prefix }) => prefix)
-    .sort((one, other) => other.length - one.length);
-  const { definedBy } = snapshot.folders.at(-1) ?? {};
+  const innermostFirst = listFolders(outline).sort((one, other) => other.length - one.length);
+  const { definedBy } = ownFolder(snapshot);
   if (definedBy) needs.set(definedBy.name, { name: definedBy.name, version: {}, source: home });
   for (const { name, reference: version } of links.values()) {
     const folder = snapshot.contains(name)
-      ? folders.find((each) => name.startsWith(each))
+      ? innermostFirst.find((each) => name.startsWith(each))
       : undefined;
     needs.set(name, { name, version, source: folder ?? name });
   }
   return needs;
 }
 
-function callAs({ state }: Outline, principal: Principal): CallerInState {
+/** Returns one lock-out for each source in which the principal lacks a secret. */
+function describeLockOuts(
+  principalName: string,
+  callAfter: CallerInState,
+  after: Outline,
+  unmet: readonly Need[],
+): readonly LockOut[] {
+  const bySource = new Map<string, LockOut>();
+  for (const { name, source } of unmet) {
+    if (bySource.has(source)) continue;
+    const unmetInSource = unmet.filter((each) => each.source === source);
+    const callWithShare = simulateShare(callAfter, after.home, source);
+    bySource.set(source, {
+      principal: principalName,
+      source,
+      ...(after.findVisible(name) && { secret: name }),
+      isLiftedByShare:
+        callWithShare !== undefined &&
+        unmetInSource.every((each) => meetsNeed(callWithShare, each)),
+    });
+  }
+  return [...bySource.values()];
+}
+
+function simulateCall({ state }: Outline, principal: Principal): CallerInState {
   return predicting(state.call.deps, principal, "caller", () => undefined);
 }
 
-function mayRead(call: CallerInState, { name, version, source }: Need): boolean {
-  if (name === definitionName(source)) return isMet(call, toReadEnvironment(call, source));
-  const secret = call.deps.group.view.secret(name);
-  return isMet(
-    call,
-    secret
-      ? toRead(call, secret, version, name)
-      : required(secretRequirements, call, "GetSecretValue", { secretId: name }),
-  );
+function meetsNeed(call: CallerInState, need: Need): boolean {
+  const isDefinition = need.name === definitionName(need.source);
+  return isDefinition
+    ? isMet(call, toReadEnvironment(call, need.source))
+    : mayReadSecret(call, need);
 }
 
-/** Returns the reader's call as if the source were shared, if one of its grants would qualify. */
-function withShare(
+function mayReadSecret(call: CallerInState, { name, version }: Need): boolean {
+  const secret = call.deps.group.view.secret(name);
+  const permissions = secret
+    ? toRead(call, secret, version, name)
+    : required(secretRequirements, call, "GetSecretValue", { secretId: name });
+  return isMet(call, permissions);
+}
+
+/**
+ * Returns the reader's call as it would be if the source were shared with the readers of `home`.
+ * Returns undefined if such a share would not apply to this reader. A share applies only to those
+ * who have a grant of at least `read` on the folder: a policy or another share does not count.
+ */
+function simulateShare(
   { deps, caller }: CallerInState,
   home: string,
   source: string,
 ): CallerInState | undefined {
   const effective = effectivePolicies(caller.principal, deps.access.known, deps.clock.now());
-  const qualifies = (typeof effective === "string" ? [] : effective.identity).some(
+  if (typeof effective === "string") return undefined;
+  const qualifies = effective.identity.some(
     (each) =>
       "grant" in each &&
       !each.through &&

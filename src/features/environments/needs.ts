@@ -1,5 +1,9 @@
-// What a read of an environment needs, whichever principal makes it. The server inspects the values
-// to follow their references. No value leaves, so no read is recorded.
+// Finds the secrets and sources that any reader of an environment needs. Predictions of access and
+// the advice on shares are built on this.
+//
+// The definition alone cannot tell. If `shop/prod/` uses `keys/MAIL`, a reader needs that secret
+// only if some value refers to it. The server therefore decrypts the values and follows their
+// references. It returns no value, and so audits no read.
 import { definitionName } from "../../contract/environment-definition.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
@@ -10,16 +14,16 @@ import type { OperationCall } from "../../core/services/operation-call.ts";
 import { maySeeDefinition, toReadEnvironment } from "./definitions.ts";
 import { PlannedBatch } from "./planned-batch.ts";
 import { Resolution, type Link } from "./resolution.ts";
-import { takeSnapshot, type Snapshot } from "./snapshot.ts";
+import { ownFolder, takeSnapshot, type Snapshot } from "./snapshot.ts";
 import { toRead } from "./sources.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 
-export const needsOf: Environments["needsOf"] = (call, folder) =>
+export const findNeeds: Environments["needsOf"] = (call, folder) =>
   takeSnapshot(call, folder)
-    .then((snapshot) => needsIn(call, snapshot, "inspect"))
+    .then((snapshot) => traceNeeds(call, snapshot, "inspect"))
     .catch(ignoreProblem);
 
-async function needsIn(
+async function traceNeeds(
   call: OperationCall,
   snapshot: Snapshot,
   unreadable: "inspect" | "peek",
@@ -35,21 +39,27 @@ async function needsIn(
     return secret ? { secret, reference } : [];
   });
   const names = new Set(reads.map(({ secret }) => secret.name));
-  const folders = snapshot.folders.map(({ prefix }) => prefix);
+  const included = snapshot.folders.slice(0, -1).map(({ prefix }) => prefix);
   const uses = [...snapshot.used.keys()].filter((name) => !snapshot.contains(name));
   return {
     secrets: names,
-    sources: [...folders.slice(0, -1), ...uses.filter((name) => names.has(name))],
+    sources: [...included, ...uses.filter((name) => names.has(name))],
     unused: uses.filter((name) => !names.has(name)),
     permissions: (reader) => [
-      ...toReadEnvironment(reader, folders.at(-1) ?? ""),
+      ...toReadEnvironment(reader, ownFolder(snapshot).prefix),
       ...reads.flatMap(({ secret, reference }) => toRead(reader, secret, reference, secret.name)),
     ],
   };
 }
 
-/** Only the writer of a definition learns which of its `uses` the values need. */
-export async function plannedSources(
+/**
+ * Returns the sources that the environment would have after a batch, and that are not shared with
+ * its readers. `unshared` has those that a read needs, and `unused` has the others.
+ *
+ * The result reveals which `uses` the values refer to. Only the writer of the definition may learn
+ * that, so this function returns undefined unless the batch changes the definition.
+ */
+export async function findUnsharedSources(
   call: OperationCall,
   planned: ReadonlyMap<string, PlannedSecret>,
   folder: string,
@@ -57,7 +67,7 @@ export async function plannedSources(
   if (!planned.has(definitionName(folder))) return undefined;
   const { after } = new PlannedBatch(call, planned);
   const finding = after.snapshot(folder).then(async (snapshot) => {
-    const { sources, unused } = await needsIn(after.call, snapshot, "peek");
+    const { sources, unused } = await traceNeeds(after.call, snapshot, "peek");
     const visible = visibleUses(after.call, snapshot);
     const isUnshared = (source: string): boolean =>
       (source.endsWith("/") || visible.includes(source)) && !isShared(call, folder, source);
@@ -66,22 +76,25 @@ export async function plannedSources(
   return (await finding.catch(ignoreProblem)) ?? {};
 }
 
-/** The `uses` of the definitions that the caller may see. */
+/** Returns the names in `uses`, from those of the definitions that the caller may see. */
 export function visibleUses(call: OperationCall, { folders }: Snapshot): readonly string[] {
   return folders.flatMap(({ prefix, definition }) =>
     definition && maySeeDefinition(call, prefix) ? definition.uses : [],
   );
 }
 
-/** Whether a grant on the environment, or on all previews, permanently opens the source. */
+/**
+ * Returns whether a grant to read `folder` is enough to read the source, with no end date. That is
+ * so if the source lies inside the folder, or if a permanent share covers it. For a preview such as
+ * `shop/previews/12/`, the folder of all previews, `shop/previews/`, counts as well.
+ */
 export function isShared({ deps }: OperationCall, folder: string, source: string): boolean {
-  const readers = [folder, sharedFolderOf(folder)];
+  const granted = [folder, sharedFolderOf(folder)];
   const shares = deps.access.known
     .sharesNear(folder)
-    .filter((each) => readers.includes(each.readersOf) && each.level === "read" && !each.expiresAt);
-  return [...readers, ...shares.map(({ prefix }) => prefix)].some((each) =>
-    sourcePrefix(source).startsWith(each),
-  );
+    .filter((each) => granted.includes(each.readersOf) && each.level === "read" && !each.expiresAt);
+  const readablePrefixes = [...granted, ...shares.map(({ prefix }) => prefix)];
+  return readablePrefixes.some((each) => sourcePrefix(source).startsWith(each));
 }
 
 function ignoreProblem(error: unknown): undefined {

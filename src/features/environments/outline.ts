@@ -1,32 +1,55 @@
-// An environment's variables and their references, as far as the caller may read them.
+// An outline is the graph of an environment's variables and references in one state of the store.
+// The effect of a batch compares two outlines, and the checks of a rotation search one for logins.
+//
+// Each node of the graph is a link, which stands for a secret or one of its JSON keys. A variable's
+// chain is all the links that its value is built from. If URL is `pg://{{holdfast:./db#host}}`, its
+// chain in `shop/prod/` is `shop/prod/URL` and `shop/prod/db#host`.
+//
+// An outline decrypts only values that the caller may read, so a chain ends at an unreadable value.
+// It audits nothing: code that quotes a value from an outline must record that read itself.
 import { winnersOf } from "./shared/binding.ts";
 import { isNamedByValue, originOf, type Content, type Variable } from "./shared/variables.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { planUntilApplied } from "../../core/services/change-records.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { isProblem } from "./check-batch.ts";
+import { isProblem } from "./problems.ts";
 import { State } from "./planned-batch.ts";
 import { Resolution, type Link, type Rules } from "./resolution.ts";
-import { givesVariables, type Snapshot, type Target } from "./snapshot.ts";
+import {
+  foldersNamedBy,
+  givesVariables,
+  hasDefinition,
+  ownFolder,
+  type Snapshot,
+  type Target,
+} from "./snapshot.ts";
 import { isDescribable, ReadLimitError, SourceCache } from "./sources.ts";
 
 export class Outline {
   readonly state: State;
   readonly snapshot: Snapshot;
+  /** This is the environment's own folder, such as `shop/prod/`. */
   readonly home: string;
   readonly variables: ReadonlyMap<string, Variable>;
   readonly links: ReadonlyMap<string, Link>;
-  /** By origin, the variable of a later folder that overrides it. */
+  /** Maps each overridden origin, such as `shared/HOST`, to the variable that overrides it. */
   readonly winners: ReadonlyMap<string, Variable>;
-  /** The secrets whose variables are unknown, because only their unreadable values name them. */
-  readonly closed: readonly string[];
+  /**
+   * Names the unreadable secrets whose variables are unknown. A secret with a lower-case name, such
+   * as `db`, may be a JSON object, and only its keys would say which variables it gives.
+   */
+  readonly opaqueSecrets: readonly string[];
   readonly #resolution: Resolution;
   readonly #values = new Map<string, Content>();
 
-  /** Follows outside references, as `run` does. Undefined at a limit or without an index. */
+  /**
+   * Builds the outline of the present state. Like `holdfast run`, it follows references to secrets
+   * outside the environment. Returns undefined if the environment cannot be read as a whole, for
+   * example because it exceeds a limit or the index is being rebuilt.
+   */
   static ofStored(call: OperationCall, target: Target): Promise<Outline | undefined> {
-    const read = () => Outline.of(new State(call, new SourceCache()), target, "follow");
+    const read = () => Outline.build(new State(call, new SourceCache()), target, "follow");
     return planUntilApplied({}, read).catch((error: unknown) => {
       if (error instanceof RefusedError && error.refusal.code === "index_rebuilding") {
         return undefined;
@@ -36,22 +59,21 @@ export class Outline {
     });
   }
 
-  /** A folder without a definition is read as a plain list. Throws `ResolveError` at a limit. */
-  static async of(
+  /**
+   * Builds the outline of a state. If the target has no definition in that state, its folder is
+   * read as a plain list. A broken variable is tolerated, but a limit throws `ResolveError`.
+   */
+  static async build(
     state: State,
     target: Target,
     outside: Rules["outside"] = "skip",
   ): Promise<Outline> {
-    const snapshot = await state.snapshot(state.has(target) ? target : [target].flat());
-    const rules = {
-      unreadable: "skip",
-      outside,
-      cache: state.cache,
-      links: new Map(),
-    } as const;
+    const snapshot = await state.snapshot(state.has(target) ? target : foldersNamedBy(target));
+    const links = new Map<string, Link>();
+    const rules: Rules = { unreadable: "skip", outside, cache: state.cache, links };
     const resolution = new Resolution(state.call, snapshot, rules);
     const variables = await resolution.variables();
-    const outline = new Outline(state, resolution, { snapshot, variables, links: rules.links });
+    const outline = new Outline(state, resolution, { snapshot, variables, links });
     for (const variable of variables.values()) {
       const value = await resolution.trace(variable).catch((error: unknown) => {
         if (!isProblem(error) || error instanceof ReadLimitError) throw error;
@@ -68,64 +90,72 @@ export class Outline {
   ) {
     this.state = state;
     this.snapshot = snapshot;
-    this.home = snapshot.folders.at(-1)?.prefix ?? "";
+    this.home = ownFolder(snapshot).prefix;
     this.variables = variables;
     this.links = links;
     this.winners = winnersOf(variables);
-    this.closed = snapshot.folders.flatMap(({ prefix, members }) =>
-      members
-        .filter(
-          (each) =>
-            isNamedByValue(prefix, each) &&
-            givesVariables(each) &&
-            !resolution.sources.current(each),
-        )
-        .map(({ name }) => name),
-    );
+    this.opaqueSecrets = snapshot.folders.flatMap(({ prefix, members }) => {
+      const namedByValue = members.filter(
+        (each) => isNamedByValue(prefix, each) && givesVariables(each),
+      );
+      const unread = namedByValue.filter((each) => !resolution.sources.current(each));
+      return unread.map(({ name }) => name);
+    });
     this.#resolution = resolution;
   }
 
-  /** The variable's own link first, and then every link to which its references lead. */
+  /**
+   * Returns the variable's own link, followed by every link to which its references lead. The
+   * result is empty if there is no such variable.
+   */
   chainOf(name: string): ReadonlyMap<string, Link> {
     const variable = this.variables.get(name);
     const chain = new Map<string, Link>();
     const visit = (id: string): void => {
-      const link = chain.has(id) ? undefined : this.links.get(id);
-      if (link !== undefined) chain.set(id, link);
-      link?.refersTo.forEach(visit);
+      const link = this.links.get(id);
+      if (link === undefined || chain.has(id)) return;
+      chain.set(id, link);
+      link.refersTo.forEach(visit);
     };
     if (variable !== undefined) visit(originOf(variable));
     return chain;
   }
 
-  /** The variable's resolved value, if it is text and the caller may read all that it needs. */
+  /** Returns the variable's resolved value, if it is text and its whole chain was decrypted. */
   textOf(name: string): string | undefined {
     const value = this.#values.get(name);
     const isOpen = [...this.chainOf(name).values()].every((each) => each.isOpen);
     return isOpen && typeof value === "string" ? value : undefined;
   }
 
-  /** The secret's current value, if a variable needs it and the caller may read it. */
+  /** Returns the secret's current value, if a variable needs it and the caller may read it. */
   storedValue(secret: SecretRecord): Content | undefined {
     return this.#resolution.sources.current(secret)?.value;
   }
 
-  /** The values whose references a message about this variable may quote. */
+  /**
+   * Returns the links in the variable's chain whose values contain a reference. A message that
+   * names one of those references reveals part of the value, which must then be audited as read.
+   */
   referrersOf(name: string): readonly Link[] {
     return [...this.chainOf(name).values()].filter(({ refersTo }) => refersTo.size > 0);
   }
 
-  /** A missing secret hides nothing. Without a definition, it may be an outside one instead. */
+  /**
+   * Returns whether the link may have a value that the outline did not decrypt, and so may have
+   * unknown references. A secret that was not found normally has no value. A plain list, however,
+   * may refer to any secret outside its folders, where the outline may not have looked.
+   */
   isWithheld({ isOpen, versionId }: Link): boolean {
-    return !isOpen && (versionId !== undefined || !this.snapshot.folders.at(-1)?.definition);
+    return !isOpen && (versionId !== undefined || !hasDefinition(this.snapshot));
   }
 
-  /** Returns undefined unless the secret exists and the caller may know that. */
-  visible(name: string): SecretRecord | undefined {
+  /** Returns the secret if it exists, and the caller may read or describe it. */
+  findVisible(name: string): SecretRecord | undefined {
     const { call } = this.state;
     const secret = call.deps.group.view.secret(name);
-    return secret && (this.#resolution.sources.mayRead(secret) || isDescribable(call, secret))
-      ? secret
-      : undefined;
+    if (secret === undefined) return undefined;
+    const isVisible = this.#resolution.sources.mayRead(secret) || isDescribable(call, secret);
+    return isVisible ? secret : undefined;
   }
 }

@@ -1,5 +1,9 @@
-// The states before and after a batch, and the environments that it reaches. Many environments have
-// the same sources, so each is listed, authorized and decrypted once.
+// Lets the checks of a batch read environments as they are now, and as they would be afterwards.
+// Nothing is written: the later state is a view that lays the batch's records over the store.
+//
+// A batch reaches an environment if it changes a secret that the environment has, includes or uses.
+// A change of `shared/HOST` can reach hundreds of environments with the same sources, so both
+// states cache their listings, access decisions and decrypted values for the whole call.
 import { folderOf } from "../../contract/references.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { sourceTerm } from "../../core/secrets/queries/index-entries.ts";
@@ -16,9 +20,14 @@ import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
 
+const maxCachedPages = 64;
+
+/** Gives access to environments in one state of the store, either the present or a planned one. */
 export class State {
+  /** Whatever is read through this call comes from this state. */
   readonly call: OperationCall;
   readonly cache: SourceCache;
+  /** Names the secrets of the planned batch, which the name index may not have yet. */
   readonly #planned: readonly string[];
   #last: { readonly target: Target; readonly snapshot: Promise<Snapshot> } | undefined;
 
@@ -28,11 +37,12 @@ export class State {
     this.#planned = planned;
   }
 
-  /** False for a folder that has no definition in this state. */
+  /** A plain list of folders always exists. An environment exists only if it has a definition. */
   has(target: Target): boolean {
     return typeof target !== "string" || findDefinition(this.call, target) !== undefined;
   }
 
+  /** Keeps only the latest snapshot, because the checks finish one environment before the next. */
   snapshot(target: Target): Promise<Snapshot> {
     if (this.#last?.target !== target) {
       this.#last = { target, snapshot: takeSnapshot(this.call, target, this.#planned) };
@@ -49,71 +59,84 @@ export class PlannedBatch {
   constructor(call: OperationCall, secrets: ReadonlyMap<string, PlannedSecret>) {
     const { group } = call.deps;
     const { view } = group;
-    const pages = new Map<string, ReturnType<QueryView["indexed"]>>();
-    const indexed: QueryView["indexed"] = (range) => {
-      const key = JSON.stringify([range, view.counters().nextOrder]);
-      if (pages.size >= maxCachedPages) pages.clear();
-      const page = pages.get(key) ?? view.indexed(range);
-      pages.set(key, page);
-      return page;
+    const indexed = cacheIndexPages(view);
+    const callWithView = (overrides: Partial<QueryView>): OperationCall => {
+      const changedGroup = overriding(group, { view: overriding(view, overrides) });
+      return callWith(call, { deps: { ...call.deps, group: changedGroup } });
     };
-    const seeing = (members: Partial<QueryView>): OperationCall =>
-      callWith(call, {
-        deps: { ...call.deps, group: overriding(group, { view: overriding(view, members) }) },
-      });
-    const afterwards = seeing({ indexed, ...plannedView(view, secrets) });
-    // A tag that is only planned must not open a secret to the caller.
+    const callAfter = callWithView({ indexed, ...plannedView(view, secrets) });
+    // A secret that the caller may not read now stays unreadable in the planned state. Otherwise a
+    // caller who may read secrets with the tag `team=web` could add that tag in a dry run, and
+    // learn about the value without ever changing the secret.
     const present = new Sources(call);
-    const closed = [...secrets.values()].flatMap(({ before }) =>
+    const unreadableNow = [...secrets.values()].flatMap(({ before }) =>
       before && !present.mayRead(before) ? before.name : [],
     );
-    const cache = new SourceCache(new Set(closed));
+    const cache = new SourceCache(new Set(unreadableNow));
     this.secrets = secrets;
-    this.before = new State(seeing({ indexed }), cache);
-    this.after = new State(afterwards, cache, [...secrets.keys()]);
+    this.before = new State(callWithView({ indexed }), cache);
+    this.after = new State(callAfter, cache, [...secrets.keys()]);
   }
 
-  /** The environments that the caller may describe, outermost first, and the number of others. */
-  async reached(
+  /**
+   * Finds the environments and the `folderLists` that the batch reaches. `targets` has those that
+   * the caller may see, with the least deeply nested environments first. `hidden` counts the rest.
+   */
+  async findReached(
     folderLists: readonly (readonly string[])[],
   ): Promise<{ readonly targets: readonly Target[]; readonly hidden: number }> {
-    const [{ call }, names] = [this.before, [...this.secrets.keys()]];
-    const folders = new Set([
-      ...(await reachedBy(call, names)),
-      ...(await reachedBy(this.after.call, names)),
-    ]);
+    const { call } = this.before;
+    const names = [...this.secrets.keys()];
+    // The two states differ here if the batch creates or deletes a definition.
+    const reachedBefore = await reachedBy(call, names);
+    const reachedAfter = await reachedBy(this.after.call, names);
+    const folders = new Set([...reachedBefore, ...reachedAfter]);
     const lists = folderLists.filter((list) =>
       list.some((folder) => names.some((name) => name.startsWith(folder))),
     );
-    const targets = [
-      ...[...folders]
-        .filter((each) => maySeeDefinition(call, each))
-        .sort((one, other) => one.split("/").length - other.split("/").length),
-      ...lists.filter((list) => list.every((folder) => !partialNotice(call, folder).isPartial)),
-    ];
+    const visibleFolders = [...folders]
+      .filter((each) => maySeeDefinition(call, each))
+      .sort((one, other) => one.split("/").length - other.split("/").length);
+    const visibleLists = lists.filter((list) =>
+      list.every((folder) => !partialNotice(call, folder).isPartial),
+    );
+    const targets = [...visibleFolders, ...visibleLists];
     return { targets, hidden: folders.size + lists.length - targets.length };
   }
 }
 
-const maxCachedPages = 64;
+/** Returns a replacement for `view.indexed` that remembers the pages that it has read. */
+function cacheIndexPages(view: QueryView): QueryView["indexed"] {
+  const pages = new Map<string, ReturnType<QueryView["indexed"]>>();
+  return (range) => {
+    // `nextOrder` rises with each new secret, so no page is reused after a secret was created.
+    const key = JSON.stringify([range, view.counters().nextOrder]);
+    if (pages.size >= maxCachedPages) pages.clear();
+    const page = pages.get(key) ?? view.indexed(range);
+    pages.set(key, page);
+    return page;
+  };
+}
 
-/** The environments that have, include or use one of the secrets. No other secret is looked at. */
+/**
+ * Returns the folders of the environments that have, include or use one of the named secrets, in
+ * the region that the call addresses. This function checks no permission and decrypts nothing.
+ */
 export async function reachedBy(
   call: CallerInState,
   names: readonly string[],
 ): Promise<readonly string[]> {
-  const folders = (await definitionsReached(call.deps.group.view, names)).map(({ name }) =>
-    folderOf(name),
-  );
+  const definitions = await definitionsReached(call.deps.group.view, names);
+  const folders = definitions.map(({ name }) => folderOf(name));
   return folders.filter((folder) => findDefinition(call, folder) !== undefined);
 }
 
-/** The definitions of those environments, whichever region a request addresses. */
+/** Returns every stored definition whose environment has, includes or uses one of the secrets. */
 export async function definitionsReached(
   view: QueryView,
   names: readonly string[],
 ): Promise<readonly SecretRecord[]> {
-  const dependents = async (sources: ReadonlySet<string>): Promise<readonly string[]> => {
+  const findDependents = async (sources: ReadonlySet<string>): Promise<readonly string[]> => {
     const found: string[] = [];
     for (const source of sources) {
       for await (const { name } of indexedDefinitions(view, sourceTerm(source))) {
@@ -122,7 +145,7 @@ export async function definitionsReached(
     }
     return found;
   };
-  const all = await reachedFolders(names, dependents);
+  const all = await reachedFolders(names, findDependents);
   return [...all]
     .flatMap((folder) => view.secret(definitionName(folder)) ?? [])
     .filter(definesEnvironment);

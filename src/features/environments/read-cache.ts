@@ -1,4 +1,8 @@
-// Holds snapshots and encrypted responses, each for as long as its sources are unchanged.
+// The storage behind the cache of environments. cached-reads.ts decides what to store.
+//
+// An entry is never returned after one of its sources has changed. Nothing notifies the cache of a
+// write: instead, each lookup asks the store whether the entry's sources have changed. Responses
+// contain secret values, so they are held encrypted, and sealing the node wipes the whole cache.
 import { Deserializer, Serializer } from "node:v8";
 import { LruCache } from "../../base/lru-cache.ts";
 import { Plaintext } from "../../base/plaintext.ts";
@@ -7,20 +11,24 @@ import type { RequestSubject } from "../../core/services/authorization/caller.ts
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-/** Listed in docs/reference/limits.md. */
+/** This limit is documented in docs/reference/limits.md. */
 export const maxCacheBytes = 32 * 1024 * 1024;
 
 /** An entry is valid while none of its sources has changed since its mark. */
 export interface Validity {
+  /** This is the value of the store's change counter before the entry's data was read. */
   readonly mark: number;
+  /** A source is a folder, such as `shared/`, or the name of a secret. */
   readonly sources: readonly string[];
 }
 
+/** An entry holds a snapshot, or a list of condition keys, or a response with its reads. */
 interface Content {
   readonly snapshot?: Snapshot;
-  /** The condition keys that the last read with these policies consulted. */
+  /** Names the condition keys, such as `aws:SourceIp`, that policies consulted during a read. */
   readonly conditionKeys?: readonly string[];
   readonly encrypted?: Uint8Array;
+  /** Lists the versions that the response was built from, so that a cache hit can audit them. */
   readonly reads?: RequestSubject["reads"];
 }
 
@@ -47,8 +55,9 @@ export class ReadCache {
   }
 
   set(call: OperationCall, key: string, { mark, sources }: Validity, content: Content): void {
-    this.#cipherOf(call);
-    const bytes = 2 * (key.length + sources.join().length) + sizeOf(content);
+    // A read that was in progress when the node was sealed must fail here, and store nothing.
+    this.#requireCipher(call);
+    const bytes = 2 * (key.length + sources.join().length) + estimateBytes(content);
     if (bytes > maxCacheBytes / 4) return;
     this.bytes += bytes;
     this.#entries.set(key, { mark, sources, bytes, ...content });
@@ -59,19 +68,25 @@ export class ReadCache {
     serializer.writeHeader();
     serializer.writeValue(response);
     using plaintext = Plaintext.take(serializer.releaseBuffer());
-    return this.#cipherOf(call).encrypt(plaintext);
+    return this.#requireCipher(call).encrypt(plaintext);
   }
 
-  /** Unlike `deserialize`, this copies binary values out of the plaintext, which is wiped. */
+  /**
+   * This method avoids `v8.deserialize`, whose binary values would point into the plaintext buffer.
+   * That buffer is wiped on return, so the values must be copies.
+   */
   decrypt(call: OperationCall, encrypted: Uint8Array): unknown {
-    using plaintext = this.#cipherOf(call).decrypt(encrypted);
+    using plaintext = this.#requireCipher(call).decrypt(encrypted);
     const deserializer = new Deserializer(plaintext.reveal());
     deserializer.readHeader();
     return deserializer.readValue();
   }
 
-  /** Throws `node_locked`. Sealing the node wipes the key and every entry. */
-  #cipherOf({ keyring, deps }: OperationCall): CacheCipher {
+  /**
+   * Returns the cipher, or throws `node_locked` if the node is sealed. The first use attaches the
+   * cache to the keyring, which disposes of it when the node is sealed.
+   */
+  #requireCipher({ keyring, deps }: OperationCall): CacheCipher {
     if (this.#cipher === undefined) keyring.attach(this);
     return (this.#cipher ??= new CacheCipher(deps.entropy));
   }
@@ -83,19 +98,25 @@ export class ReadCache {
   }
 }
 
-/** An estimate. A snapshot counts its records, which the store's own cache may have dropped. */
-function sizeOf({ snapshot, conditionKeys = [], encrypted, reads = [] }: Content): number {
-  const { folders = [], used = new Map<string, undefined>(), inner = [] } = snapshot ?? {};
+function estimateBytes({ snapshot, conditionKeys = [], encrypted, reads = [] }: Content): number {
   let bytes = 500 + conditionKeys.join().length + (encrypted?.length ?? 0);
   for (const { arn } of reads) bytes += 200 + 2 * arn.length;
-  for (const secret of [
+  return snapshot === undefined ? bytes : bytes + estimateSnapshotBytes(snapshot);
+}
+
+/** Counts every record, because a snapshot keeps it in memory after the store has evicted it. */
+function estimateSnapshotBytes({ folders, used, nestedDefinitions }: Snapshot): number {
+  const secrets = [
     ...folders.flatMap((each) => [each.definedBy, ...each.members]),
     ...used.values(),
-    ...inner,
-  ]) {
-    const { arn = "", description = "", versions, tags = [] } = secret ?? {};
-    bytes +=
-      1_000 + 2 * (arn.length + description.length) + 400 * ((versions?.size ?? 0) + tags.length);
+    ...nestedDefinitions,
+  ];
+  let bytes = 1_000 * secrets.length;
+  for (const secret of secrets) {
+    if (secret === undefined) continue;
+    const characters = secret.arn.length + (secret.description?.length ?? 0);
+    const versionsAndTags = secret.versions.size + (secret.tags?.length ?? 0);
+    bytes += 2 * characters + 400 * versionsAndTags;
   }
   return bytes;
 }

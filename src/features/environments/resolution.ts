@@ -1,5 +1,15 @@
-// Turns a snapshot into variables with the one evaluator, under the rules of a read that the server
-// resolves. It works in slices, so that one caller's references do not delay another's read.
+// Turns a snapshot of an environment into variables and their values.
+//
+// The evaluator in shared/ understands references, but reads nothing: it requests each secret that
+// it needs. A `Resolution` serves those requests on the server. For example, if `shop/prod/URL` is
+// `https://{{holdfast:keys/MAIL}}@mail`, the evaluator requests `shop/prod/URL` and then
+// `keys/MAIL`. For each request, the resolution checks that the environment may refer to the secret
+// and that the caller may read it, and then decrypts it.
+//
+// `Rules` says what happens if one of those checks fails. A program's read must then fail, whereas
+// a dry run skips the secret and continues. A skipped secret evaluates to the empty string.
+//
+// A resolution pauses between time slices, so that a large environment does not delay other calls.
 import { exactNameIn, secretNameIn } from "../../base/arn.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { bindingOf, isUsable, referenceTo } from "./shared/binding.ts";
@@ -30,42 +40,62 @@ import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import type { Resource } from "../../core/services/authorization/resource.ts";
 import { planUntilApplied } from "../../core/services/change-records.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { enforce, isMet, own } from "../../core/services/requirements.ts";
+import { enforce, isMet, own, type Permission } from "../../core/services/requirements.ts";
 import { secretResource } from "../../core/services/secrets/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { maySeeDefinition } from "./definitions.ts";
-import { givesVariables, takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
+import { givesVariables, ownFolder, takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
 import { ReadLimitError, Sources, versionIdOf, type Version, type SourceCache } from "./sources.ts";
 
-/** Hidden ones included. Listed in docs/reference/limits.md. */
+/** Overridden variables also count toward this limit. See docs/reference/limits.md. */
 const maxVariables = 10_000;
 
 export interface Rules {
   /**
-   * What becomes of a secret that the caller may not read. `peek` reads it for its own variable,
-   * but follows no reference into it, so that a written value cannot probe its keys or its size.
-   * `inspect` reads it in any case.
+   * Says what to do with a secret that the caller may not read.
+   *
+   * - `deny` throws the denial.
+   * - `skip` does not decrypt the secret.
+   * - `peek` decrypts the secret to evaluate its own variables, but skips references to it.
+   *   Otherwise a caller could write `{{holdfast:./db#token}}`, and learn from the outcome whether
+   *   the unreadable `db` has that key, or how long its value is.
+   * - `inspect` decrypts the secret as if the caller could read it.
    */
   readonly unreadable: "deny" | "skip" | "peek" | "inspect";
   /**
-   * `skip` leaves references to outside and leased secrets to the client. `follow` reads them.
-   * `readable` skips those that the caller may not read, so as not to reveal whether they exist.
+   * Says what to do with a reference to a secret that is neither in the environment's folders nor
+   * allowed by `uses`.
+   *
+   * - `reject` throws `ResolveError`.
+   * - `skip` does not follow the reference.
+   * - `follow` treats the secret like any other.
+   * - `readable` follows the reference only if the caller may read a secret of that name, so that
+   *   the outcome does not reveal whether other secrets exist.
    */
   readonly outside: "reject" | "skip" | "follow" | "readable";
-  /** Overrides `outside` for leased secrets. */
+  /** By default, a reference to a leased secret is rejected unless `outside` is `skip`. */
   readonly leased?: "reject" | "skip";
   readonly cache?: SourceCache;
-  /** Receives each value that is needed, under the name of its reference. */
+  /**
+   * The resolution adds a link to this map for each value that the evaluator requests. The key is
+   * the link's ID, which is the reference as text, such as `shop/prod/db#password`.
+   */
   readonly links?: Map<string, Link>;
 }
 
-/** A value that a variable needs. Its secret may be missing, or outside the environment. */
+/**
+ * A link stands for one value in the graph of an environment's references: a whole secret, or one
+ * JSON key of it. The secret may be missing, or lie outside the environment.
+ */
 export interface Link {
+  /** This is the secret's name, even if the reference has its ARN. */
   readonly name: string;
   readonly reference: Reference;
+  /** The ID is undefined if the resolution did not find the secret or the version. */
   readonly versionId: string | undefined;
-  /** Whether the value was read. Otherwise its references are unknown. */
+  /** A link is open once its value is decrypted. The references of other links are unknown. */
   isOpen: boolean;
+  /** Holds the IDs of the links to which this value refers directly. */
   readonly refersTo: Set<string>;
 }
 
@@ -77,10 +107,10 @@ export class Resolution {
   readonly #rules: Rules;
   readonly #slices: WorkSlices;
   readonly #members: ReadonlyMap<string, SecretRecord>;
-  /** The links that lead to the value that is being evaluated, by depth. */
+  /** Holds the latest link at each depth of nesting, so that a new link can find its referrer. */
   readonly #path: Link[] = [];
-  /** The size of the JSON object so far. */
-  #bytes = 1;
+  /** Counts the size that the delivered variables would have as one JSON object. */
+  #deliveredBytes = 1;
 
   constructor(call: OperationCall, snapshot: Snapshot, rules: Rules) {
     this.sources = new Sources(call, rules.cache);
@@ -97,7 +127,11 @@ export class Resolution {
     return this.#members.get(name);
   }
 
-  /** Call it first. Reads the secrets whose names do not say which variables they hold. */
+  /**
+   * Finds the environment's variables. Call this method before you evaluate any of them, because it
+   * also tells the evaluator what `./` means. It decrypts only the secrets whose values decide the
+   * names of their variables, such as a JSON object `db` that gives DB_USER and DB_PASSWORD.
+   */
   async variables(): Promise<ReadonlyMap<string, Variable>> {
     const folders: Folder[] = [];
     let count = 0;
@@ -106,8 +140,8 @@ export class Resolution {
       for (const member of members.filter(({ deletion }) => deletion === undefined)) {
         if (this.#slices.isOver()) await this.#slices.rest();
         const { name, labels } = member;
-        const isNeeded = givesVariables(member) && isNamedByValue(prefix, member);
-        const value = isNeeded ? this.#stored(name) : undefined;
+        const needsValue = givesVariables(member) && isNamedByValue(prefix, member);
+        const value = needsValue ? this.#readStored(name) : undefined;
         const secret = {
           name,
           value,
@@ -115,7 +149,7 @@ export class Resolution {
           isLeased: !hasStoredValue(member),
         };
         secrets.push(secret);
-        count += isNeeded ? sourcesIn(prefix, secret).length : 1;
+        count += needsValue ? sourcesIn(prefix, secret).length : 1;
         if (count > maxVariables) {
           throw new ReadLimitError(`It has more than ${maxVariables} variables`);
         }
@@ -127,6 +161,7 @@ export class Resolution {
     return variables;
   }
 
+  /** Evaluates a variable with the evaluator. Throws `ResolveError`. */
   render(variable: Pick<Variable, "secret" | "key">): Promise<Content> {
     const steps = this.evaluator.render([{ secretId: variable.secret.name, key: variable.key }]);
     return evaluateAsync(steps, (need) =>
@@ -136,25 +171,29 @@ export class Resolution {
     );
   }
 
-  /** Reads what the variable needs. In the result, a skipped secret is the empty string. */
+  /** Evaluates a variable like `render`, but bypasses the evaluator for plain text. */
   async trace(variable: Variable): Promise<Content> {
-    return this.#literal(variable) ?? (await this.render(variable));
+    return this.#readLiteral(variable) ?? (await this.render(variable));
   }
 
-  /** Most values have neither a reference nor JSON, and need no evaluation. */
-  #literal({ secret: { name }, key }: Pick<Variable, "secret" | "key">): string | undefined {
+  /**
+   * Returns the variable's value if it contains neither a reference nor a JSON object, as is true
+   * of most values. Returns undefined otherwise, and also when it is time for `render` to pause.
+   */
+  #readLiteral({ secret: { name }, key }: Pick<Variable, "secret" | "key">): string | undefined {
     if (key !== undefined || this.#slices.isOver()) return undefined;
-    const value = this.#stored(name);
+    const value = this.#readStored(name);
     return typeof value === "string" && !value.includes("{") ? value : undefined;
   }
 
-  /** The value as a program may get it. Throws `ResolveError`. */
+  /** Evaluates a variable, and checks that a program may receive it. Throws `ResolveError`. */
   async deliver(variable: Variable): Promise<string> {
-    // First, so that only a caller who may read the variable learns its name from an error.
-    const value = this.#literal(variable) ?? (await this.render(variable));
+    // The errors below name the variable. Reading it first denies a caller who may not read it.
+    const value = this.#readLiteral(variable) ?? (await this.render(variable));
+    // This call throws if two secrets have an equal claim to the variable.
     referenceTo(variable);
     const { name } = variable;
-    const { prefix = "", definition } = this.#snapshot.folders.at(-1) ?? {};
+    const { prefix, definition } = ownFolder(this.#snapshot);
     const failure = (reason: string): ResolveError =>
       new ResolveError(`Cannot set ${name} from ${originOf(variable)}: ${reason}`);
     if (isGuardedInEnvironment(name) && definition?.allow.includes(name) !== true) {
@@ -164,31 +203,47 @@ export class Resolution {
       );
     }
     if (typeof value !== "string" || value.includes("\0")) throw failure("the value is binary");
-    const { variable: maxOne, all } = maxEnvironmentBytes;
+    const { variable: maxOne, all: maxAll } = maxEnvironmentBytes;
     if (Buffer.byteLength(`${name}=${value}`) > maxOne) {
       throw failure(`it is longer than ${maxOne} bytes`);
     }
-    this.#bytes += Buffer.byteLength(JSON.stringify([name, value])) - 1;
-    if (this.#bytes > all) throw new ReadLimitError(`It exceeds ${all} bytes`);
+    // `["NAME","value"]` is one byte longer than the object's entry `"NAME":"value",`.
+    this.#deliveredBytes += Buffer.byteLength(JSON.stringify([name, value])) - 1;
+    if (this.#deliveredBytes > maxAll) throw new ReadLimitError(`It exceeds ${maxAll} bytes`);
     return value;
   }
 
-  #stored(secretId: string): Content | undefined {
+  #readStored(secretId: string): Content | undefined {
     return this.#supply({ reference: { secretId }, chain: [secretId], from: undefined }).value;
   }
 
+  /** Serves one request of the evaluator. A result without a value skips the secret. */
   #supply(need: Need): Stored {
-    const [{ reference, chain }, { used }, { links }] = [need, this.#snapshot, this.#rules];
-    const find = (name: string): SecretRecord | undefined =>
-      this.#members.get(name) ??
-      used.get(name) ??
-      (this.#rules.outside === "follow" || this.#rules.outside === "readable"
-        ? this.#call.deps.group.view.secret(name, "once")
-        : undefined);
     // An ARN of any region names the local secret, so that a standby gives the same result.
-    const name = exactNameIn(reference.secretId, (each) => find(each)?.arn);
-    const secret = find(name);
-    if (links === undefined) return this.#follow(need, name, secret);
+    const name = exactNameIn(need.reference.secretId, (each) => this.#findSecret(each)?.arn);
+    const secret = this.#findSecret(name);
+    // The link is recorded first, so that the graph also has the references that fail.
+    const link = this.#recordLink(need, name, secret);
+    const stored = this.#follow(need, name, secret);
+    if (link !== undefined && stored.value !== undefined) link.isOpen = true;
+    return stored;
+  }
+
+  #findSecret(name: string): SecretRecord | undefined {
+    const captured = this.#members.get(name) ?? this.#snapshot.used.get(name);
+    if (captured !== undefined) return captured;
+    const { outside } = this.#rules;
+    const looksOutside = outside === "follow" || outside === "readable";
+    return looksOutside ? this.#call.deps.group.view.secret(name, "once") : undefined;
+  }
+
+  #recordLink(
+    { reference, chain }: Need,
+    name: string,
+    secret: SecretRecord | undefined,
+  ): Link | undefined {
+    const { links } = this.#rules;
+    if (links === undefined) return undefined;
     const id = nameOf({ ...reference, secretId: name });
     const versionId = secret && versionIdOf(secret, reference);
     const link = links.get(id) ?? {
@@ -199,13 +254,13 @@ export class Resolution {
       refersTo: new Set(),
     };
     links.set(id, link);
-    this.#path[chain.length] = link;
-    this.#path[chain.length - 1]?.refersTo.add(id);
-    const stored = this.#follow(need, name, secret);
-    link.isOpen ||= stored.value !== undefined;
-    return stored;
+    const depth = chain.length;
+    this.#path[depth] = link;
+    this.#path[depth - 1]?.refersTo.add(id);
+    return link;
   }
 
+  /** Applies the rule for outside secrets, and then reads the secret. */
   #follow(
     { reference, chain, from }: Need,
     name: string,
@@ -213,38 +268,43 @@ export class Resolution {
   ): Stored {
     const { folders, contains } = this.#snapshot;
     const isOutside = from !== undefined && !contains(name) && !isUsable(folders, name, from);
-    if (isOutside && this.#rules.outside === "readable") {
-      const mayRead = secret
-        ? this.sources.mayRead(secret, reference)
-        : isMet(this.#call, [this.#toReadAbsent(name)]);
-      if (!mayRead) return { name };
-    } else if (isOutside && this.#rules.outside !== "follow") {
-      if (this.#rules.outside === "skip") return { name };
-      const remedy = quotedCommand("env update", folders.at(-1)?.prefix ?? "", {
-        use: secretNameIn(reference.secretId),
-      });
+    const rule = isOutside ? this.#rules.outside : "follow";
+    if (rule === "skip") return { name };
+    if (rule === "reject") {
+      const use = secretNameIn(reference.secretId);
+      const remedy = quotedCommand("env update", ownFolder(this.#snapshot).prefix, { use });
       throw new UnresolvedError(
         chain,
         `that secret is outside the environment. To allow it, run ${remedy}`,
       );
+    }
+    if (rule === "readable") {
+      const mayRead = secret
+        ? this.sources.mayRead(secret, reference)
+        : isMet(this.#call, [this.#toReadAbsent(name)]);
+      if (!mayRead) return { name };
     }
     if (secret !== undefined) return this.#read(secret, reference, chain);
     if (this.#rules.unreadable === "deny") enforce(this.#call, [this.#toReadAbsent(name)]);
     throw missingError(chain, "there is no such secret in this region");
   }
 
-  #toReadAbsent(name: string): ReturnType<typeof own> {
+  /** Returns the permission that a caller needs to learn that no secret has this name. */
+  #toReadAbsent(name: string): Permission {
     const context = { secretId: name };
     const absent = secretResource(this.#call, context);
-    const resource = absent && { ...absent, readFor: this.#readFor(name) };
+    const resource = absent && { ...absent, readFor: this.#denialContext(name) };
     return own({ operation: "GetSecretValue", context }, resource);
   }
 
-  /** The source is named only if it is in a definition that the caller may see. */
-  #readFor(name: string): Resource["readFor"] {
+  /**
+   * Returns the environment and the source that a denial of this secret should mention. The source
+   * is left out unless it appears in a definition that the caller may see.
+   */
+  #denialContext(name: string): Resource["readFor"] {
     const { folders } = this.#snapshot;
-    const home = folders.at(-1);
-    if (home?.definition === undefined) return undefined;
+    const home = ownFolder(this.#snapshot);
+    if (home.definition === undefined) return undefined;
     const included = home.definition.include.find((prefix) => name.startsWith(prefix));
     const isUsed = folders.some(
       ({ prefix, definition }) =>
@@ -253,11 +313,15 @@ export class Resolution {
     return { environment: home.prefix, source: included ?? (isUsed ? name : undefined) };
   }
 
+  /**
+   * Applies the rules for unreadable and leased secrets, and decrypts the version if they allow.
+   */
   #read(secret: SecretRecord, version: Version, chain: readonly string[]): Stored {
-    const [{ unreadable, outside, leased = outside }, { name }] = [this.#rules, secret];
+    const { unreadable, outside, leased = outside } = this.#rules;
+    const { name } = secret;
     if (unreadable === "deny" && !this.sources.mayRead(secret, version)) {
       const folder = this.#snapshot.folders.find(({ prefix }) => name.startsWith(prefix));
-      this.sources.requireReadable(secret, version, folder?.prefix, this.#readFor(name));
+      this.sources.requireReadable(secret, version, folder?.prefix, this.#denialContext(name));
     }
     const versionId = versionIdOf(secret, version);
     if (versionId === undefined) throw missingError(chain, "it is deleted, or has no such version");
@@ -268,16 +332,20 @@ export class Resolution {
         `that secret is leased, so only ${quotedCommand("run")} and templates can use it`,
       );
     }
-    const isOpen =
+    const isForOwnVariable = chain.length === 1;
+    const mayDecrypt =
       unreadable === "inspect" ||
-      (unreadable === "peek" && chain.length === 1) ||
+      (unreadable === "peek" && isForOwnVariable) ||
       this.sources.mayRead(secret, version);
-    return isOpen ? this.sources.open(secret, versionId) : { name };
+    return mayDecrypt ? this.sources.open(secret, versionId) : { name };
   }
 }
 
-/** Why each included folder is missing: it may be mistyped, or not replicated to this region. */
-export function missingFolders({ folders }: Snapshot): readonly string[] {
+/**
+ * Returns a message for each included folder that has neither a value nor a definition. Such a
+ * folder is probably mistyped, or has not been replicated to this region.
+ */
+export function describeMissingFolders({ folders }: Snapshot): readonly string[] {
   return folders
     .slice(0, -1)
     .filter(({ definition, members }) => !definition && !members.some(givesVariables))
@@ -288,11 +356,11 @@ export function missingFolders({ folders }: Snapshot): readonly string[] {
 }
 
 export function requireFolders(snapshot: Snapshot): void {
-  const [missing] = missingFolders(snapshot);
+  const [missing] = describeMissingFolders(snapshot);
   if (missing !== undefined) throw new ResolveError(missing);
 }
 
-/** All variables with their values, or an error. The reads are recorded. */
+/** Resolves every variable for a program, and records the reads. Throws if any variable fails. */
 export async function resolveAll(
   call: OperationCall,
   snapshot: Snapshot,
@@ -303,11 +371,17 @@ export async function resolveAll(
   for (const variable of (await resolution.variables()).values()) {
     values.set(variable, await resolution.deliver(variable));
   }
-  resolution.sources.record();
+  resolution.sources.recordReads();
   return values;
 }
 
-/** Repeats `read` with a new snapshot if one of its versions has gone meanwhile. */
+/**
+ * Takes a snapshot and passes it to `read`. If a version in the snapshot is removed before `read`
+ * has decrypted it, both steps are repeated. A `ResolveError` becomes `environment_unresolved`.
+ *
+ * A plain list of folders gets `folders_not_listed` instead if it exceeds a limit or the index is
+ * being rebuilt. That error tells a client to fall back on ListSecrets and GetSecretValue.
+ */
 export function withSnapshot<Result>(
   call: OperationCall,
   target: Target,
@@ -316,14 +390,13 @@ export function withSnapshot<Result>(
 ): Promise<Result> {
   const isList = typeof target !== "string";
   const name = isList ? target.join(", ") : target;
-  // The caller can still read a list of folders with ListSecrets and GetSecretValue.
-  const notListed = (error: unknown): never => {
+  const failListing = (error: unknown): never => {
     const isRebuilding = error instanceof RefusedError && error.refusal.code === "index_rebuilding";
     if (!isList || !(isRebuilding || error instanceof ResolveError)) throw error;
     throw refuseCall("folders_not_listed", { reason: error.message.replace(/\.$/, "") });
   };
-  return planUntilApplied({}, () => take().then(read, notListed)).catch((error: unknown) => {
-    if (isList && error instanceof ReadLimitError) notListed(error);
+  return planUntilApplied({}, () => take().then(read, failListing)).catch((error: unknown) => {
+    if (isList && error instanceof ReadLimitError) failListing(error);
     if (!(error instanceof ResolveError)) throw error;
     throw refuseCall("environment_unresolved", { name, reason: error.message });
   });

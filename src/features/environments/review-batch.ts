@@ -1,8 +1,9 @@
-// Adds to the response of ChangeSecrets what its caller has asked about environments.
+// Runs the checks of environments that a ChangeSecrets request asks for, and returns their fields
+// of the response. Any batch can be checked for breaks, but only a dry run gets the other reports.
 import type { Environments } from "../../core/services/extensions.ts";
 import { checkBatch } from "./check-batch.ts";
 import { effectOf } from "./effect.ts";
-import { plannedSources } from "./needs.ts";
+import { findUnsharedSources } from "./needs.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 
 export const reviewBatch: Environments["reviewBatch"] = async (call, request, planned) => {
@@ -12,10 +13,11 @@ export const reviewBatch: Environments["reviewBatch"] = async (call, request, pl
     hiddenEnvironments: await checkBatch(call, planned, lists),
   };
   if (dryRun !== true) return { ...checked };
+  // The node that forwarded the call must audit the effect's reads, which an older node cannot do.
   const hasEffect = withEffect && supports(call.deps.group.view, "effects");
   return {
     ...checked,
     ...(hasEffect && { effect: await effectOf(call, planned, { lists }) }),
-    ...(sourcesOf && { sources: await plannedSources(call, planned, sourcesOf) }),
+    ...(sourcesOf && { sources: await findUnsharedSources(call, planned, sourcesOf) }),
   };
 };

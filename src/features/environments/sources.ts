@@ -1,5 +1,9 @@
-// Authorizes and decrypts the versions that a snapshot names. A version never changes, so this may
-// take many turns of the event loop and still read one state.
+// Authorizes and decrypts the versions that a snapshot names. A version never changes, so a read
+// may take many turns of the event loop and still return the values of one state. If a version has
+// been removed meanwhile, this file throws `records_changed`, and the read takes a new snapshot.
+//
+// Authorizing (`mayRead`), decrypting (`open`) and auditing (`recordReads`) are separate steps,
+// because the server also decrypts values for its own checks, without returning them.
 import { maxSecretsRead, type Stored } from "./shared/evaluator.ts";
 import type { Content } from "./shared/variables.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -19,9 +23,10 @@ import {
 } from "../../core/services/requirements.ts";
 import { decrypted } from "./definitions.ts";
 
-/** The most bytes of stored values that one read may decrypt. See docs/reference/limits.md. */
+/** One read may decrypt at most this many bytes. See docs/reference/limits.md. */
 const maxBytesRead = 2 * 1024 * 1024;
 
+/** Selects a version by its ID or label. An empty object selects the current version. */
 export type Version = Pick<Reference, "versionId" | "versionStage">;
 
 export interface Opened extends Stored {
@@ -30,7 +35,7 @@ export interface Opened extends Stored {
   readonly versionId: string;
 }
 
-/** Undefined if the secret is deleted, or has no such version. */
+/** Returns undefined if the secret is deleted, or has no such version. */
 export function versionIdOf(secret: SecretRecord, version: Version = {}): string | undefined {
   const chosen = chooseVersion(secret, {
     versionId: version.versionId,
@@ -43,36 +48,43 @@ export function isDescribable(call: OperationCall, secret: SecretRecord): boolea
   return mayDescribe(call, { named: secret.name, arn: secret.arn, secret });
 }
 
-/** A limit on what one call reads, as opposed to a problem of one variable. */
+/**
+ * The read as a whole exceeds a limit. Code that tolerates the `ResolveError` of a single variable
+ * should not mistake this error for one.
+ */
 export class ReadLimitError extends ResolveError {}
 
-/** The decisions and values that the resolutions of one call share. */
+/**
+ * Remembers access decisions and decrypted values for the duration of one call. If the call checks
+ * 50 environments that all include `shared/`, it decrypts the secrets of that folder only once.
+ */
 export class SourceCache {
-  /** The secrets that count as unreadable, whatever the policies say. */
-  readonly #closed: ReadonlySet<string>;
+  /** The caller is denied the secrets with these names, whatever the policies say. */
+  readonly #alwaysDenied: ReadonlySet<string>;
   readonly #decisions = new WeakMap<SecretRecord, Map<string, boolean>>();
   readonly #values = new Map<string, Content>();
   #bytes = 0;
 
-  constructor(closed: ReadonlySet<string> = new Set()) {
-    this.#closed = closed;
+  constructor(alwaysDenied: ReadonlySet<string> = new Set()) {
+    this.#alwaysDenied = alwaysDenied;
   }
 
-  decision(
+  decideOnce(
     secret: SecretRecord,
     { versionId = "", versionStage = "" }: Version,
     decide: () => boolean,
   ): boolean {
-    const [known, key] = [
-      this.#decisions.get(secret) ?? new Map<string, boolean>(),
-      `${versionId} ${versionStage}`,
-    ];
-    const isAllowed = known.get(key) ?? (!this.#closed.has(secret.name) && decide());
-    this.#decisions.set(secret, known.set(key, isAllowed));
+    const known = this.#decisions.get(secret) ?? new Map<string, boolean>();
+    // A policy can tell versions apart. Both parts of the key are empty for the current version.
+    const key = `${versionId} ${versionStage}`;
+    const isAllowed = known.get(key) ?? (!this.#alwaysDenied.has(secret.name) && decide());
+    known.set(key, isAllowed);
+    this.#decisions.set(secret, known);
     return isAllowed;
   }
 
-  value(key: string, decrypt: () => Content): Content {
+  /** When the cache is full, further values are decrypted each time that they are needed. */
+  decryptOnce(key: string, decrypt: () => Content): Content {
     const known = this.#values.get(key);
     if (known !== undefined) return known;
     const value = decrypt();
@@ -82,9 +94,10 @@ export class SourceCache {
   }
 }
 
+/** Holds the versions that one read of one environment has decrypted. */
 export class Sources {
   readonly #call: OperationCall;
-  /** By version ID and name. */
+  /** Each key is a version's ID, a space, and the secret's name. */
   readonly #opened = new Map<string, Opened>();
   readonly #cache: SourceCache;
   #bytes = 0;
@@ -95,12 +108,15 @@ export class Sources {
   }
 
   mayRead(secret: SecretRecord, version: Version = {}): boolean {
-    return this.#cache.decision(secret, version, () =>
+    return this.#cache.decideOnce(secret, version, () =>
       isMet(this.#call, toRead(this.#call, secret, version, secret.name)),
     );
   }
 
-  /** Throws the denial. It names only `folder` if the caller may not know of the secret. */
+  /**
+   * Throws a denial unless the caller may read the version. If the caller may not describe the
+   * secret either, the denial names only `folder`, as in `shared/*`.
+   */
   requireReadable(
     secret: SecretRecord,
     version: Version = {},
@@ -114,17 +130,20 @@ export class Sources {
     }
   }
 
-  /** Does not authorize. Throws `ReadLimitError`, and `records_changed` if the version is gone. */
+  /**
+   * Decrypts a version of a secret from the snapshot, without checking permissions. Throws
+   * `ReadLimitError`, and `records_changed` if the version no longer exists.
+   */
   open(captured: SecretRecord, versionId: string): Opened {
     const { name, arn } = captured;
     const known = this.#opened.get(`${versionId} ${name}`);
     if (known !== undefined) return known;
-    // The version's data key may have been rewrapped since the snapshot.
+    // Use the present record, because the data key may have been rewrapped since the snapshot.
     const secret = this.#call.deps.group.view.secret(name);
     if (secret?.arn !== arn || !secret.versions.has(versionId)) {
       throw refuseCall("records_changed", {});
     }
-    const value = this.#cache.value(`${versionId} ${arn}`, () =>
+    const value = this.#cache.decryptOnce(`${versionId} ${arn}`, () =>
       decrypted(this.#call, secret, versionId),
     );
     this.#bytes += Buffer.byteLength(value);
@@ -138,13 +157,17 @@ export class Sources {
     return opened;
   }
 
-  /** The version that was current in the snapshot, if it has been read. */
+  /** Returns the version that was current in the snapshot, if `open` has decrypted it. */
   current({ name, labels }: SecretRecord): Opened | undefined {
-    return this.#opened.get(`${labels.get(currentLabel) ?? ""} ${name}`);
+    const versionId = labels.get(currentLabel);
+    return versionId === undefined ? undefined : this.#opened.get(`${versionId} ${name}`);
   }
 
-  /** Call it before anything that was read leaves: the pipeline audits and counts these reads. */
-  record(): void {
+  /**
+   * Reports every decrypted version to the call pipeline, which audits and counts the reads. Call
+   * this method before you return a response that contains any part of a value.
+   */
+  recordReads(): void {
     const { deps, caller } = this.#call;
     const reads = Array.from(this.#opened.values(), ({ secret, versionId }) => {
       deps.accessNotes.note(secret, versionId);
@@ -154,6 +177,11 @@ export class Sources {
   }
 }
 
+/**
+ * Returns the permissions that GetSecretValue would need for a secret from a snapshot, including
+ * those on its key. A denial calls the secret `named`. Throws `records_changed` if the secret has
+ * been purged or replaced since the snapshot.
+ */
 export function toRead(
   call: CallerInState,
   captured: SecretRecord,
@@ -161,10 +189,11 @@ export function toRead(
   named: string,
 ): readonly Permission[] {
   const { name, arn } = captured;
-  // The resource policy is read from the present state, so the record must be of that state too.
+  // The resource policy comes from the present state, so use the present record with it.
   const secret = call.deps.group.view.secret(name);
   if (secret?.arn !== arn) throw refuseCall("records_changed", {});
   const versionId = versionIdOf(captured, version);
+  const keyRef = versionId === undefined ? undefined : secret.versions.get(versionId)?.keyRef;
   const context = {
     secretId: name,
     versionId: version.versionId,
@@ -172,6 +201,6 @@ export function toRead(
   };
   return [
     own({ operation: "GetSecretValue", context }, { named, arn, secret }),
-    ...toDecrypt(call, secret.versions.get(versionId ?? "")?.keyRef, { arn, versionId }),
+    ...toDecrypt(call, keyRef, { arn, versionId }),
   ];
 }
