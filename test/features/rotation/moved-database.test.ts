@@ -10,6 +10,7 @@ import { loginWith, nodeWith, urlAt, userWithout, type Values } from "./stored-l
 
 const secretId = "app/db/LOGIN";
 const reference = `{{holdfast:${secretId}#password}}`;
+const pinned = `{{resolve:secretsmanager:${secretId}:SecretString:password::${token(1)}}}`;
 const read = "secretsmanager:GetSecretValue";
 
 const inPlace = {
@@ -56,6 +57,7 @@ describe("the check for a moved database", () => {
     ],
     ["only warns if the login has no sameServer", { ...moved, [secretId]: loginWith() }, "untried"],
     ["ignores a variable with a password of its own", { ...moved, "app/DB_PASSWORD": "other" }],
+    ["ignores a reference to one version of the password", { ...moved, "app/DB_PASSWORD": pinned }],
     ["ignores a password without a host", { ...inPlace, "app/OTHER_PASSWORD": reference }],
   ];
   for (const [name, values, verdict] of cases) {

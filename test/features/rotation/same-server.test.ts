@@ -95,6 +95,16 @@ describe("the rotation of a login behind a pooler", () => {
     assert.deepEqual(warnings, []);
   });
 
+  it("finishes if the pooler verifies the password and then denies the session", async () => {
+    poolerAccepts = () => {
+      throw new RotationError("transport", "Too many connections", "blocked");
+    };
+
+    await rotate();
+
+    assert.deepEqual(passwords, ["old", "new"]);
+  });
+
   it("changes nothing while the pooler rejects the current password", async () => {
     poolerAccepts = () => false;
 
