@@ -1,73 +1,95 @@
-// The database logins among an environment's variables, as far as the caller may read them.
+// Finds an environment's database logins on the server, using only values that the caller may read.
+//
+// This file also detects a database that has moved. Suppose that DB_URL takes its password from
+// the secret DB_LOGIN, whose host is `old-db`, and an operator points DB_URL at `new-db`. The next
+// rotation would change the password at `old-db`, and give DB_URL a password that `new-db` rejects.
 import { jsonFields, jsonIfAny } from "../../base/json-object.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { portOf } from "./shared/engines.ts";
 import { endpointsIn, type Endpoint } from "../../contract/login-grammar.ts";
-import { canonicalHost, storedAccount, splitEntry } from "./shared/login-account.ts";
+import { addressKey, storedAccount, splitEntry } from "./shared/login-account.ts";
 import { unknownText } from "./shared/what-if.ts";
-import { loginsIn, type Login } from "./shared/login-variables.ts";
+import { loginsIn, type Login, type VariableSpan } from "./shared/login-variables.ts";
 import { nameOf } from "../../contract/references.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import type { Outline } from "./outline.ts";
 import type { Link } from "./resolution.ts";
 
 export interface FolderLogin extends Login {
-  /** What the variable of each is built from, itself first, as `NAME` or `NAME#KEY`. */
+  /**
+   * The secrets that supply the user and the password. Each list has the variable's own secret,
+   * and then every secret that it refers to. Example: `["dev/URL", "dev/db#password"]`.
+   */
   readonly sources: Readonly<Record<"user" | "password", readonly string[]>>;
 }
 
-/** The most characters of resolved values that are parsed. */
+/** An environment is not searched for logins if its resolved values exceed this total length. */
 const maxCharacters = 2 * 1024 * 1024;
 
-/** `unknown` stands for each value that was not read in full. Returns undefined at the limit. */
-export function loginsOf(outline: Outline, unknown = ""): readonly FolderLogin[] | undefined {
+/**
+ * Returns the environment's logins, or undefined if the environment is too large to search.
+ * `placeholder` replaces each value that the caller cannot read as text. With the empty default,
+ * such a variable counts as not set.
+ */
+export function loginsOf(outline: Outline, placeholder = ""): readonly FolderLogin[] | undefined {
   const values = new Map(
-    Array.from(outline.variables.keys(), (name) => [name, outline.textOf(name) ?? unknown]),
+    Array.from(outline.variables.keys(), (name) => [name, outline.textOf(name) ?? placeholder]),
   );
   const characters = [...values.values()].reduce((sum, { length }) => sum + length, 0);
   if (characters > maxCharacters) return undefined;
-  return Array.from(loginsIn(values).values(), (login) => {
-    const [user = [], password = []] = [login.user, login.password].map((part) =>
-      Array.from(outline.chainOf(part?.variable ?? "").values(), ({ name, reference: { key } }) =>
-        nameOf({ secretId: name, key }),
-      ),
+  const sourceNames = (span: VariableSpan | undefined): string[] =>
+    referenceChain(outline, span).map(({ name, reference }) =>
+      nameOf({ secretId: name, key: reference.key }),
     );
-    return { ...login, sources: { user, password } };
-  });
+  return Array.from(loginsIn(values).values(), (login) => ({
+    ...login,
+    sources: { user: sourceNames(login.user), password: sourceNames(login.password) },
+  }));
 }
 
+/** Returns the stored values that the span's variable is built from, beginning with its own. */
+function referenceChain(outline: Outline, span: VariableSpan | undefined): Link[] {
+  return span === undefined ? [] : [...outline.chainOf(span.variable).values()];
+}
+
+/** A variable that uses a stored login's password at an address that the login does not list. */
 export interface Move {
   /** The message names the variable and the login. It quotes no value, and has no full stop. */
   readonly sentence: string;
-  /** The values that lead from the variable to the login. */
+  /** The stored values that the password is built from. The message reveals what they refer to. */
   readonly quoted: readonly Link[];
 }
 
-/** The variables that take their password from one of `secrets`, and name none of its addresses. */
+/** Finds each variable that takes its password from one of `secrets`, but connects elsewhere. */
 export function movesIn(outline: Outline, secrets: readonly SecretRecord[]): readonly Move[] {
-  // An unreadable port must not pass for the default one.
-  const logins = secrets.length > 0 ? (loginsOf(outline, unknownText) ?? []) : [];
+  if (secrets.length === 0) return [];
+  // Without the placeholder, a DB_PORT that the caller may not read would mean the default port.
+  const logins = loginsOf(outline, unknownText) ?? [];
   return logins.flatMap(({ variable, password, endpoints = [] }) => {
-    const quoted = [...outline.chainOf(password?.variable ?? "").values()];
-    const followed = quoted
-      .filter(({ reference }) => reference.key === "password" && reference.versionId === undefined)
-      .map(({ name }) => name);
+    const quoted = referenceChain(outline, password);
+    const followed = quoted.filter(followsRotations).map(({ name }) => name);
     const secret = secrets.find(({ name }) => followed.includes(name));
-    if (!secret || !isElsewhere(endpoints, String(outline.storedValue(secret)))) return [];
+    const storedLogin = secret && outline.storedValue(secret);
+    if (secret === undefined || typeof storedLogin !== "string") return [];
+    if (!connectsElsewhere(endpoints, storedLogin)) return [];
     const setUp = quotedCommand("rotation setup", variable, { environment: outline.home });
     const sentence = `${variable} takes its password from ${secret.name}, but connects to another address, where a rotation may lock it out. If the database has moved there, run ${setUp}; if the variable is out of date, correct it. For a pooler or a replica, repeat the set-up with --same-server ${variable}`;
     return { sentence, quoted };
   });
 }
 
-function isElsewhere(endpoints: readonly Endpoint[], login: string): boolean {
-  const account = storedAccount(login);
+/** A reference to the field `password` follows rotations, unless it is pinned to a version ID. */
+function followsRotations({ reference }: Link): boolean {
+  return reference.key === "password" && reference.versionId === undefined;
+}
+
+/** Whether all `endpoints` differ from the stored login's address and from its `sameServer`. */
+function connectsElsewhere(endpoints: readonly Endpoint[], storedLogin: string): boolean {
+  const account = storedAccount(storedLogin);
   if (account === undefined || endpoints.length === 0) return false;
-  const stored = [jsonIfAny(jsonFields(login)?.get("sameServer") ?? "[]")]
+  const sameServer = jsonIfAny(jsonFields(storedLogin)?.get("sameServer") ?? "[]");
+  const aliases = [sameServer]
     .flat()
-    .flatMap((each) => endpointsIn(splitEntry(each).address, undefined) ?? []);
-  const keyOf = ({ host, port = portOf(account.engine) }: Endpoint): string =>
-    `${canonicalHost(host)} ${port}`;
-  const known = new Set([account, ...stored].map(keyOf));
-  return !endpoints.some((each) => known.has(keyOf(each)));
+    .flatMap((entry) => endpointsIn(splitEntry(entry).address, undefined) ?? []);
+  const known = new Set([account, ...aliases].map((each) => addressKey(each, account.engine)));
+  return !endpoints.some((each) => known.has(addressKey(each, account.engine)));
 }

@@ -1,5 +1,13 @@
-// Finds the logins among an environment's variables: URLs, connection strings, and siblings such as
-// DB_HOST, DB_USER and DB_PASSWORD, whose names differ only in the ending.
+// Finds the database logins among an environment's variables. A login has one of three forms:
+//
+// 1. One URL or connection string, such as DB_URL=postgres://app:PASSWORD@db/shop.
+// 2. Separate variables, such as DB_HOST, DB_USER and DB_PASSWORD. Variables whose names differ
+//    only in the ending are called siblings.
+// 3. A URL whose siblings supply the user or the password, as SPRING_DATASOURCE_USERNAME does for
+//    SPRING_DATASOURCE_URL.
+//
+// Each result says exactly where the user and the password are written, so that a rotation set-up
+// can replace them with references. A password without a host also counts as a login here.
 import { engineAt, engineOf, namesPassword, stemOf, type Engine } from "./engines.ts";
 import {
   connectionIn,
@@ -9,103 +17,136 @@ import {
   type Span,
 } from "../../../contract/login-grammar.ts";
 
+/** A part of one variable's resolved value, such as the password within DB_URL. */
 export interface VariableSpan extends Span {
   readonly variable: string;
 }
 
 export interface Login {
-  /** The variable with the URL or the connection string, or else with the password. */
+  /** The variable that holds the connection string. If there is none, the password's variable. */
   readonly variable: string;
   readonly engine: Engine | undefined;
-  /** Empty for a password without a host, and undefined if its host or URL does not parse. */
+  /**
+   * The addresses to which the login connects. The list is empty for a password without a host.
+   * It is undefined for a password whose sibling, such as DB_HOST or DB_URL, does not parse.
+   */
   readonly endpoints: readonly Endpoint[] | undefined;
   readonly database: string | undefined;
   readonly user: VariableSpan | undefined;
   readonly password: VariableSpan | undefined;
+  /** The MongoDB database in which the user is defined. */
   readonly authSource: string | undefined;
-  /** The application connects without TLS. */
-  readonly isPlain: boolean;
+  /** Whether the application connects without TLS. */
+  readonly isWithoutTls: boolean;
 }
 
-type Sibling = (...endings: readonly string[]) => VariableSpan | undefined;
+export interface LoginWithHost extends Login {
+  readonly endpoints: readonly [Endpoint, ...Endpoint[]];
+}
 
-/** A shorter password may be an ordinary word. */
+export function hasHost(login: Login): login is LoginWithHost {
+  return login.endpoints !== undefined && login.endpoints.length > 0;
+}
+
+/** Returns the first sibling that has a value. For DB_URL, the ending "USER" finds DB_USER. */
+type FindSibling = (...endings: readonly string[]) => VariableSpan | undefined;
+
+/** A password below this length may be an ordinary word, which other values match by chance. */
 export const minDistinctLength = 12;
 
-/** By variable. `values` are resolved. One of `passwords` is recognized under any name. */
+/**
+ * Returns the logins in the resolved `values`, keyed by `Login.variable`. A variable counts as a
+ * password if its name says so, or if it equals one of `knownPasswords` that is not too short.
+ */
 export function loginsIn(
   values: ReadonlyMap<string, string>,
-  passwords: readonly string[] = [],
+  knownPasswords: readonly string[] = [],
 ): ReadonlyMap<string, Login> {
   const spans = new Map<string, VariableSpan>();
   for (const [variable, value] of values) {
-    if (value !== "") spans.set(variable.toUpperCase(), wholeOf(variable, value));
+    if (value !== "") spans.set(variable.toUpperCase(), wholeValueSpan(variable, value));
   }
   const logins = new Map<string, Login>();
   for (const [variable, value] of values) {
     const stem = stemOf(variable.toUpperCase());
-    const sibling: Sibling = (...endings) =>
+    const sibling: FindSibling = (...endings) =>
       endings.map((ending) => spans.get(stem + ending)).find(Boolean);
     const connection = connectionIn(value);
-    const isKnown = value.length >= minDistinctLength && passwords.includes(value);
+    const isKnownPassword = value.length >= minDistinctLength && knownPasswords.includes(value);
     if (connection) {
-      logins.set(variable, withDefaults(ofConnection(variable, connection, sibling), spans));
-    } else if (isKnown || (value !== "" && namesPassword(variable.toUpperCase()))) {
-      logins.set(variable, ofSiblings(wholeOf(variable, value), sibling));
+      const login = loginFromConnection(variable, connection, sibling);
+      logins.set(variable, withPostgresDefaults(login, spans));
+    } else if (isKnownPassword || (value !== "" && namesPassword(variable.toUpperCase()))) {
+      logins.set(variable, loginFromSiblings(wholeValueSpan(variable, value), sibling));
     }
   }
   return logins;
 }
 
 /** PostgreSQL's drivers take what a connection string lacks from PGUSER and PGPASSWORD. */
-function withDefaults(login: Login, spans: ReadonlyMap<string, VariableSpan>): Login {
+function withPostgresDefaults(login: Login, spans: ReadonlyMap<string, VariableSpan>): Login {
   const { user = spans.get("PGUSER"), password = spans.get("PGPASSWORD") } = login;
   return login.engine === "postgres" ? { ...login, user, password } : login;
 }
 
-function wholeOf(variable: string, value: string): VariableSpan {
+function wholeValueSpan(variable: string, value: string): VariableSpan {
   return { variable, value, start: 0, end: value.length };
 }
 
-/** Siblings supply the user and the password that it lacks, as in Spring's settings. */
-function ofConnection(variable: string, connection: Connection, sibling: Sibling): Login {
+/** If the connection string lacks the user or the password, a sibling may supply it. */
+function loginFromConnection(
+  variable: string,
+  connection: Connection,
+  sibling: FindSibling,
+): Login {
   const { scheme, endpoints, database, user, password, parts } = connection;
   const tls = ["sslmode", "ssl", "tls", "usessl"].map((key) => parts.get(key)).find(Boolean);
   return {
     variable,
-    engine: scheme === undefined ? engineNear(variable, endpoints, sibling) : engineOf(scheme),
+    engine: scheme === undefined ? inferEngine(variable, endpoints, sibling) : engineOf(scheme),
     endpoints,
     database,
     user: user ? { ...user, variable } : sibling("USER", "USERNAME"),
     password: password ? { ...password, variable } : sibling("PASSWORD", "PASSWD", "PASS", "PWD"),
     authSource: parts.get("authsource")?.value,
-    isPlain: scheme === "redis" || isOff(tls ?? sibling("SSLMODE", "SSL_MODE", "SSL")),
+    isWithoutTls: scheme === "redis" || disablesTls(tls ?? sibling("SSLMODE", "SSL_MODE", "SSL")),
   };
 }
 
-function ofSiblings(password: VariableSpan, sibling: Sibling): Login {
-  const host = sibling("HOST", "HOSTNAME", "SERVER", "ADDR", "ADDRESS");
-  const url = sibling("URL", "URI", "DSN", "CONNECTION_STRING");
-  const none = url && !connectionIn(url.value) ? undefined : [];
-  const endpoints = host ? endpointsIn(host.value, sibling("PORT")?.value) : none;
+function loginFromSiblings(password: VariableSpan, sibling: FindSibling): Login {
+  const endpoints = endpointsFromSiblings(sibling);
   return {
     variable: password.variable,
-    engine: engineNear(password.variable, endpoints, sibling),
+    engine: inferEngine(password.variable, endpoints, sibling),
     endpoints,
     database: sibling("DATABASE", "NAME", "DB", "DBNAME")?.value,
     user: sibling("USER", "USERNAME"),
     password,
     authSource: undefined,
-    isPlain: isOff(sibling("SSLMODE", "SSL_MODE", "SSL")),
+    isWithoutTls: disablesTls(sibling("SSLMODE", "SSL_MODE", "SSL")),
   };
 }
 
-function engineNear(name: string, at: Login["endpoints"], sibling: Sibling): Engine | undefined {
-  const driver = sibling("CONNECTION", "ENGINE", "DRIVER", "DIALECT", "ADAPTER", "TYPE", "CLIENT");
-  // Django names a module, such as django.db.backends.postgresql.
-  return engineOf(driver?.value.split(".").at(-1)) ?? engineOf(name) ?? engineAt(at?.[0]?.port);
+function endpointsFromSiblings(sibling: FindSibling): Login["endpoints"] {
+  const host = sibling("HOST", "HOSTNAME", "SERVER", "ADDR", "ADDRESS");
+  if (host) return endpointsIn(host.value, sibling("PORT")?.value);
+  // A URL that parses is listed as a login of its own, so the password does not take its host.
+  const url = sibling("URL", "URI", "DSN", "CONNECTION_STRING");
+  return url && !connectionIn(url.value) ? undefined : [];
 }
 
-function isOff(tls: Span | undefined): boolean {
-  return /^(?:disabled?|false|0|off|none)$/i.test(tls?.value ?? "");
+/** Infers the kind of database from a sibling like DB_DRIVER, the variable's name or the port. */
+function inferEngine(
+  name: string,
+  endpoints: Login["endpoints"],
+  sibling: FindSibling,
+): Engine | undefined {
+  const driver = sibling("CONNECTION", "ENGINE", "DRIVER", "DIALECT", "ADAPTER", "TYPE", "CLIENT");
+  // Django names a module, such as django.db.backends.postgresql.
+  const driverName = driver?.value.split(".").at(-1);
+  return engineOf(driverName) ?? engineOf(name) ?? engineAt(endpoints?.[0]?.port);
+}
+
+function disablesTls(tls: Span | undefined): boolean {
+  return tls !== undefined && /^(?:disabled?|false|0|off|none)$/i.test(tls.value);
 }

@@ -1,4 +1,12 @@
 // Checks a plan of rotation-setup.ts at the database, and carries it out.
+//
+// A client calls `checkPlan`, shows the result to the operator, and calls `setUp` once they agree.
+// Both send the planned login to CheckRotation, which tries it without storing it. Only if that
+// check passes does `setUp` write the login and the variables, in one batch, and then schedule the
+// rotation. If DB_URL has a wrong password, for example, no secret changes.
+//
+// Servers up to 0.6.0 can check only a stored login. With them, `setUp` writes the login first,
+// and reverts that write if the check does not pass.
 import type {
   CheckRotationRequest,
   CheckRotationResponse,
@@ -20,61 +28,79 @@ export interface SetupCalls {
 }
 
 export interface SetupResult {
-  /** Unless the check has passed, nothing has changed. */
+  /** A set-up takes effect only if the outcome is `passed`. */
   readonly outcome: "passed" | "failed" | "has risks";
-  /** The findings that the user must see: all but the successes. */
+  /** The failures and warnings that the operator must see. */
   readonly findings: readonly RotationFinding[];
-  /** The names of the risks that the user has not accepted. */
+  /** The names of the risks that the operator has not accepted. */
   readonly risks: readonly string[];
 }
 
-/** Runs before the user is asked, so it writes nothing to Holdfast or the database. */
+/** Checks the plan before the operator agrees to it. Writes nothing to Holdfast or the database. */
 export async function checkPlan(
   plan: RotationPlan,
   calls: Pick<SetupCalls, "check">,
 ): Promise<SetupResult> {
+  const checked = await checkWithFallback(plan, calls, { readOnly: true });
+  if (checked !== undefined) return checked.result;
   const sentence =
     "The server runs an earlier release, so the database is checked only after you agree.";
-  return (
-    (await checkWithFallback(plan, calls, { readOnly: true }))?.result ??
-    resultOf(plan, [{ verdict: "untried", sentence }])
-  );
+  return judgeFindings(plan, [{ verdict: "untried", sentence }]);
 }
 
+/** Runs the full check, which may create a temporary database user, and then applies the plan. */
 export async function setUp(plan: RotationPlan, calls: SetupCalls): Promise<SetupResult> {
-  const { login: secretId, functionName: rotationLambdaArn, ofVariables, days } = plan;
-  const { result: checked, ofLogin = [] } =
-    (await checkWithFallback(plan, calls, { readOnly: false })) ?? {};
-  const changes = [...ofLogin, ...ofVariables];
-  if (checked?.outcome === "passed" && changes.length > 0) await calls.change(changes);
-  const result = checked ?? (await writeAndCheck(plan, calls));
-  if (result.outcome === "passed" && days !== undefined) {
-    const rotationRules = { automaticallyAfterDays: days };
-    await calls.schedule({ secretId, rotationLambdaArn, rotationRules, rotateImmediately: false });
+  const checked = await checkWithFallback(plan, calls, { readOnly: false });
+  if (checked?.result.outcome === "passed") {
+    const changes = [...checked.ofLogin, ...plan.ofVariables];
+    if (changes.length > 0) await calls.change(changes);
+  }
+  const result = checked?.result ?? (await applyOnOlderServer(plan, calls));
+  if (result.outcome === "passed" && plan.days !== undefined) {
+    await calls.schedule({
+      secretId: plan.login,
+      rotationLambdaArn: plan.functionName,
+      rotationRules: { automaticallyAfterDays: plan.days },
+      rotateImmediately: false,
+    });
   }
   return result;
 }
 
-function requestFor({ login, functionName, days }: RotationPlan): CheckRotationRequest {
+/** A login that keeps its schedule also keeps its function, so the request then names none. */
+function checkRequest({ login, functionName, days }: RotationPlan): CheckRotationRequest {
   return { secretId: login, ...(days !== undefined && { rotationLambdaArn: functionName }) };
 }
 
 const addressesUntried =
   "So rotations try no other address, and do not wait after a move. Repeat the set-up once Holdfast can log in there.";
 
-/** An address that only applications can use is a warning, and the login then gets no list. */
+interface CheckedLogin {
+  readonly result: SetupResult;
+  /** The change to the login's secret that was checked. The set-up must write exactly this one. */
+  readonly ofLogin: readonly SecretChange[];
+}
+
+/**
+ * Checks the planned login. Returns undefined if the server is too old to check an unsaved login.
+ *
+ * The check may fail only because `sameServer` has an address that Holdfast cannot reach, such as
+ * an application's sidecar. So a failed check is repeated without that field, if the plan allows.
+ * If that helps, the set-up goes on without `sameServer`, and the first failures become warnings.
+ */
 async function checkWithFallback(
   plan: RotationPlan,
   calls: Pick<SetupCalls, "check">,
   mode: { readonly readOnly: boolean },
-): Promise<({ readonly result: SetupResult } & Pick<RotationPlan, "ofLogin">) | undefined> {
+): Promise<CheckedLogin | undefined> {
   const { ofLogin, withoutAddresses } = plan;
-  const result = await checkUnsaved(plan, calls, mode);
-  if (result?.outcome !== "failed" || !withoutAddresses) return result && { result, ofLogin };
+  const first = await checkUnsaved(plan, calls, mode);
+  if (first === undefined) return undefined;
+  if (first.outcome !== "failed" || !withoutAddresses) return { result: first, ofLogin };
   const second = await checkUnsaved({ ...plan, ofLogin: withoutAddresses }, calls, mode);
-  if (second === undefined || second.outcome === "failed") return { result, ofLogin };
-  const warnings = result.findings
-    .filter(({ verdict, risk }) => verdict === "fails" && risk === undefined)
+  if (second === undefined || second.outcome === "failed") return { result: first, ofLogin };
+  const warnings = first.findings
+    .filter(isFatal)
     .map(({ sentence }) => ({ verdict: "untried", sentence: `${sentence} ${addressesUntried}` }));
   return {
     result: { ...second, findings: [...second.findings, ...warnings] },
@@ -82,7 +108,7 @@ async function checkWithFallback(
   };
 }
 
-/** Returns undefined if the server ignores `setup`. `copiesOnly` keeps it off the database. */
+/** Has the server check the login without storing it. Returns undefined if the server cannot. */
 async function checkUnsaved(
   plan: RotationPlan,
   calls: Pick<SetupCalls, "check">,
@@ -90,56 +116,79 @@ async function checkUnsaved(
 ): Promise<SetupResult | undefined> {
   const { versions, kmsKeyId, tags } = plan.ofLogin[0] ?? {};
   const setup = { secretString: versions?.[0]?.secretString, kmsKeyId, tags, readOnly };
-  const request = { ...requestFor(plan), setup, copiesOnly: true };
+  // An older server ignores `setup` and looks for a stored login, which may not exist. `copiesOnly`
+  // asks that server not to contact the database. On a newer server, `setup` overrides it.
+  const request = { ...checkRequest(plan), setup, copiesOnly: true };
   const response = await unless(["secret_not_found"], calls.check(request));
-  return response?.isForSetup === true ? resultOf(plan, response.findings) : undefined;
+  return response?.isForSetup === true ? judgeFindings(plan, response.findings) : undefined;
 }
 
-function resultOf(plan: RotationPlan, all: readonly RotationFinding[]): SetupResult {
-  // The server's own message advises a reference to the login, which may not exist.
-  const advice = `Replace each copied variable with a reference to the original, such as ${plan.reference}.`;
+/** Decides from the server's findings whether the set-up may go on. */
+function judgeFindings(plan: RotationPlan, all: readonly RotationFinding[]): SetupResult {
   const findings = all
-    .filter(({ verdict, copy = "" }) => verdict !== "works" && !plan.explained.has(copy))
-    .map((each) => {
-      const { verdict, copy, risk } = each;
-      const isCopy =
-        copy !== undefined && (verdict === "fails" || risk !== undefined || plan.hasAliases);
-      const sentence = `${copy} ${risk === undefined ? "holds a copy of the login" : "has the same password, for an unknown server"}. ${advice}`;
-      return isCopy ? { ...each, risk: copy, sentence } : each;
-    });
-  const named = new Set(findings.flatMap(({ risk }) => risk ?? []));
-  const risks = [...named].filter((risk) => !plan.accepted.includes(risk));
-  if (findings.some(({ verdict, risk }) => verdict === "fails" && risk === undefined)) {
-    return { outcome: "failed", findings, risks };
-  }
+    .filter(({ verdict }) => verdict !== "works")
+    .filter(({ copy }) => copy === undefined || !plan.explained.has(copy))
+    .map((finding) => markCopyAsRisk(plan, finding));
+  const allRisks = new Set(findings.flatMap(({ risk }) => risk ?? []));
+  const risks = [...allRisks].filter((risk) => !plan.accepted.includes(risk));
+  if (findings.some(isFatal)) return { outcome: "failed", findings, risks };
   return { outcome: risks.length > 0 ? "has risks" : "passed", findings, risks };
 }
 
-/** Release 0.6.0 checks only a stored login, so that is written first, and undone on a failure. */
-async function writeAndCheck(plan: RotationPlan, calls: SetupCalls): Promise<SetupResult> {
+/** Whether the finding is a failure that the operator cannot accept as a risk. */
+function isFatal({ verdict, risk }: RotationFinding): boolean {
+  return verdict === "fails" && risk === undefined;
+}
+
+/** Turns a finding about a copy into a risk, which the operator can accept by the copy's name. */
+function markCopyAsRisk(plan: RotationPlan, finding: RotationFinding): RotationFinding {
+  const { verdict, copy, risk } = finding;
+  if (copy === undefined) return finding;
+  // The same password at another address is normally only a warning. But the server's search
+  // ignores `sameServer`, so if the database has several addresses, this may be one of them.
+  const isAtOtherAddress = verdict !== "fails" && risk === undefined;
+  if (isAtOtherAddress && !plan.hasAliases) return finding;
+  const problem =
+    risk === undefined
+      ? "holds a copy of the login"
+      : "has the same password, for an unknown server";
+  // The server advises a reference to the login's secret, but that secret may not exist yet.
+  const advice = `Replace each copied variable with a reference to the original, such as ${plan.reference}.`;
+  return { ...finding, risk: copy, sentence: `${copy} ${problem}. ${advice}` };
+}
+
+/** Writes the login, checks it, and then writes the variables. A failure reverts the login. */
+async function applyOnOlderServer(plan: RotationPlan, calls: SetupCalls): Promise<SetupResult> {
   const { ofLogin, ofVariables } = plan;
   if (ofLogin.length > 0) await calls.change(ofLogin);
-  const undo = async (...conditions: readonly SecretChange[]): Promise<void> => {
-    if (ofLogin.length === 0) return;
-    // A policy may forbid deletion without recovery.
-    const recoverable = { ...plan.undo, forceDeleteWithoutRecovery: undefined };
-    await calls
-      .change([...conditions, plan.undo])
-      .catch(() => calls.change([...conditions, recoverable]));
-  };
-  const { findings } = await calls.check(requestFor(plan)).catch(async (error: unknown) => {
-    await undo();
+  const { findings } = await calls.check(checkRequest(plan)).catch(async (error: unknown) => {
+    await revertLogin(plan, calls);
     throw error;
   });
-  const result = resultOf(plan, findings);
-  if (result.outcome !== "passed") await undo();
-  else if (ofVariables[0] !== undefined) {
+  const result = judgeFindings(plan, findings);
+  if (result.outcome !== "passed") {
+    await revertLogin(plan, calls);
+  } else if (ofVariables[0] !== undefined) {
     const { name, expectedVersionId } = ofVariables[0];
     await calls.change(ofVariables).catch(async (error: unknown) => {
-      // If only the response was lost, the variables need the login, and this condition fails.
-      await undo({ name, action: "update", expectedVersionId }).catch(() => undefined);
+      // The write may have succeeded although its response was lost, and then the variables need
+      // the login. So revert the login only if the first variable still has its old version.
+      const stillUnconverted: SecretChange = { name, action: "update", expectedVersionId };
+      await revertLogin(plan, calls, [stillUnconverted]).catch(() => undefined);
       throw error;
     });
   }
   return result;
+}
+
+/** Reverts the write to the login's secret, in a batch that applies only if `conditions` hold. */
+async function revertLogin(
+  { ofLogin, undo }: RotationPlan,
+  calls: SetupCalls,
+  conditions: readonly SecretChange[] = [],
+): Promise<void> {
+  if (ofLogin.length === 0) return;
+  // A policy may forbid deletion without recovery, so a second attempt uses an ordinary deletion.
+  const recoverable = { ...undo, forceDeleteWithoutRecovery: undefined };
+  await calls.change([...conditions, undo]).catch(() => calls.change([...conditions, recoverable]));
 }

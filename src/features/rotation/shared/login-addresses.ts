@@ -1,6 +1,13 @@
-// Finds the stored login of a variable, and the addresses that it has after a set-up.
+// Decides which addresses a login's secret has after a rotation set-up.
+//
+// The fields `host` and `port` say where rotations change the password. The field `sameServer`
+// lists aliases: other addresses of that server, such as a connection pooler's or a replica's.
+//
+// An operator repeats the set-up to update these fields. If DB_URL takes its password from DB_LOGIN
+// but now connects to `new-db`, the set-up points DB_LOGIN at `new-db`. It rejects that change
+// while another variable of the environment still uses DB_LOGIN at the old server.
 import {
-  addressOf,
+  formatAddress,
   hasPasswordOf,
   isLoginOf,
   SetupRejected,
@@ -9,124 +16,158 @@ import {
   splitEntry,
 } from "../../environments/shared/login-account.ts";
 import type { Evaluation } from "../../environments/shared/what-if.ts";
-import { loginsIn, type Login } from "../../environments/shared/login-variables.ts";
+import {
+  loginsIn,
+  type Login,
+  type LoginWithHost,
+} from "../../environments/shared/login-variables.ts";
 import type { SecretChange } from "../../../generated/public-contract.ts";
 import type { Endpoint } from "../../../contract/login-grammar.ts";
 import { engineOf } from "../../environments/shared/engines.ts";
 import { hasVariables, type FolderSecret } from "../../environments/shared/variables.ts";
 
+/** The JSON object in a login's secret. An operator may have added any field to it. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** The stored login of the variable's account, or else the one that supplies its password. */
-export function existingLogin(
+/** A secret that already holds a login in the JSON form that rotation functions take. */
+export interface StoredLogin extends FolderSecret {
+  readonly value: string;
+  readonly fields: Fields;
+  readonly account: Account;
+}
+
+/** Finds the secret that the set-up should reuse for the login of the `chosen` variable. */
+export function findStoredLogin(
   secrets: readonly FolderSecret[],
   before: Evaluation,
-  found: Login,
-): FolderSecret | undefined {
-  const first = (fits: (stored: Account, secret: FolderSecret) => boolean) =>
-    secrets.filter(hasVariables).find((secret) => {
-      const stored = storedAccount(secret.value);
-      return stored !== undefined && fits(stored, secret);
-    });
-  return (
-    // An import or an undo may have put back a password from before a rotation.
-    first(
-      (stored, { isRotated = false }) =>
-        isLoginOf(stored, found) && (isRotated || hasPasswordOf(stored, found)),
-    ) ??
-    first(
-      (stored, { name }) =>
-        isLoginOf({ ...stored, aliases: found.endpoints ?? [] }, found) &&
-        takesPasswordFrom(name, before, found),
-    )
+  chosen: LoginWithHost,
+): StoredLogin | undefined {
+  const candidates = secrets.filter(hasVariables).flatMap((each) => parseStoredLogin(each) ?? []);
+  // A rotated secret matches even if the passwords differ, because an import or an undo may have
+  // given the variable a password from before the last rotation.
+  const atSameAddress = candidates.find(
+    ({ account, isRotated }) =>
+      isLoginOf(account, chosen) && (isRotated === true || hasPasswordOf(account, chosen)),
+  );
+  if (atSameAddress !== undefined) return atSameAddress;
+  // The database may have moved. Ignore the address, and find the secret that has the same user
+  // and supplies the variable's password.
+  return candidates.find(
+    ({ account, name }) =>
+      isLoginOf({ ...account, aliases: chosen.endpoints }, chosen) &&
+      takesPasswordFrom(name, before, chosen),
   );
 }
 
-function takesPasswordFrom(name: string, before: Evaluation, { password }: Login): boolean {
-  const { secret, key } = before.variables.get(password?.variable ?? "") ?? {};
-  if (secret === undefined || secret.name === name) return false;
-  return before.trace({ secretId: secret.name, key }).sources.includes(name);
+function parseStoredLogin(secret: FolderSecret): StoredLogin | undefined {
+  const { value } = secret;
+  if (typeof value !== "string") return undefined;
+  const account = storedAccount(value);
+  return account && { ...secret, value, account, fields: JSON.parse(value) as Fields };
+}
+
+/** Whether the variable with the login's password refers to `secretName`, even indirectly. */
+function takesPasswordFrom(secretName: string, before: Evaluation, { password }: Login): boolean {
+  const variable = password && before.variables.get(password.variable);
+  if (variable === undefined || variable.secret.name === secretName) return false;
+  const { sources } = before.trace({ secretId: variable.secret.name, key: variable.key });
+  return sources.includes(secretName);
 }
 
 export interface Addresses {
   readonly aliases: readonly Endpoint[];
-  /** The stored login is pointed at the variable's server. */
+  /** Whether the set-up points an existing login at a new server. */
   readonly isMoved: boolean;
-  /** The variables name only the login's other addresses, as after a replica's promotion. */
-  readonly isUnnamed: boolean;
-}
-
-/** A stored address stays only while a variable names it: a dead one holds each rotation. */
-export function addressesFor(
-  existing: FolderSecret | undefined,
-  before: Evaluation,
-  found: Login,
-  named: readonly Endpoint[],
-): Addresses {
-  const account = storedAccount(existing?.value);
-  if (existing === undefined || account === undefined) {
-    return { aliases: named, isMoved: false, isUnnamed: false };
-  }
-  const listed = [(JSON.parse(String(existing.value)) as Fields)["sameServer"]]
-    .flat()
-    .map((each) => splitEntry(each).address);
-  const logins = [...loginsIn(before.values).values()];
-  const kept = logins
-    .flatMap(({ endpoints = [] }) => endpoints)
-    .filter((each) => listed.includes(addressOf(each, account.engine)));
-  const aliases = [...kept, ...named];
-  const isMoved = !isLoginOf({ ...account, aliases }, found);
-  const moved = { ...account, ...placeOf(found), aliases };
-  const left = logins.find(
-    (each) =>
-      isLoginOf(account, each) &&
-      !isLoginOf(moved, each) &&
-      takesPasswordFrom(existing.name, before, each),
-  );
-  const isUnnamed = !isMoved && !logins.some((each) => isLoginOf(account, each));
-  if (!isMoved || left === undefined) return { aliases, isMoved, isUnnamed };
-  throw new SetupRejected(
-    `${found.variable} names a new server, but ${left.variable} still uses ${existing.name} at the old one`,
-    "If the database has moved, change both. If the new address is a connection pooler or a replica, name its variable as one for the same server.",
-    "sameServer",
-  );
+  /** Whether the variables connect only to aliases, as they may after a replica's promotion. */
+  readonly usesOnlyAliases: boolean;
 }
 
 /**
- * Returns the change without the login's first list of other addresses, if it adds one. The node
- * may be unable to use an address that applications can, such as a sidecar's.
+ * Works out the login's aliases, and whether its database has moved. `newAliases` are the addresses
+ * that the operator has named with `--same-server`.
  */
-export function withoutAddresses(
-  [change]: readonly SecretChange[],
-  existing: FolderSecret | undefined,
-): readonly SecretChange[] | undefined {
-  const stored = JSON.parse(String(existing?.value ?? "{}")) as Fields;
-  const text = change?.versions?.[0]?.secretString ?? "{}";
-  const { sameServer = [], ...fields } = JSON.parse(text) as { sameServer?: readonly string[] };
-  if (!change || sameServer.length === 0 || "sameServer" in stored) return undefined;
-  const secretString = JSON.stringify(fields);
-  return secretString === JSON.stringify(stored)
-    ? []
-    : [{ ...change, versions: [{ secretString }] }];
+export function planAddresses(
+  existing: StoredLogin | undefined,
+  before: Evaluation,
+  chosen: LoginWithHost,
+  newAliases: readonly Endpoint[],
+): Addresses {
+  if (existing === undefined) {
+    return { aliases: newAliases, isMoved: false, usesOnlyAliases: false };
+  }
+  const { account } = existing;
+  const logins = [...loginsIn(before.values).values()];
+  const aliases = [...aliasesStillInUse(existing, logins), ...newAliases];
+  const isMoved = !isLoginOf({ ...account, aliases }, chosen);
+  const movedAccount = { ...account, ...locationFields(chosen), aliases };
+  const atStoredAddress = logins.filter((each) => isLoginOf(account, each));
+  const leftBehind = atStoredAddress.find(
+    (each) => !isLoginOf(movedAccount, each) && takesPasswordFrom(existing.name, before, each),
+  );
+  if (isMoved && leftBehind !== undefined) {
+    throw new SetupRejected(
+      `${chosen.variable} names a new server, but ${leftBehind.variable} still uses ${existing.name} at the old one`,
+      "If the database has moved, change both. If the new address is a connection pooler or a replica, name its variable as one for the same server.",
+      "sameServer",
+    );
+  }
+  return { aliases, isMoved, usesOnlyAliases: !isMoved && atStoredAddress.length === 0 };
 }
 
-/** A pooler may serve the database under another name. */
-export function entryOf(alias: Endpoint, { values }: Evaluation, fields: Fields): string {
+/**
+ * Returns the stored aliases to which a variable still connects. The set-up drops the others,
+ * because a rotation must log in at every alias, and a retired pooler would block it forever.
+ */
+function aliasesStillInUse({ fields, account }: StoredLogin, logins: readonly Login[]): Endpoint[] {
+  const listed = [fields["sameServer"]].flat().map((entry) => splitEntry(entry).address);
+  return logins
+    .flatMap(({ endpoints = [] }) => endpoints)
+    .filter((each) => listed.includes(formatAddress(each, account.engine)));
+}
+
+/**
+ * Returns the login's change without the field `sameServer`. The set-up falls back on this change
+ * if Holdfast cannot log in at an alias, such as a sidecar that only the application can reach.
+ *
+ * Returns undefined if there is no fallback: either the change has no alias, or the stored login
+ * already has `sameServer`, whose removal would turn off the check for a moved database.
+ */
+export function planWithoutAliases(
+  [change]: readonly SecretChange[],
+  existing: StoredLogin | undefined,
+): readonly SecretChange[] | undefined {
+  const text = change?.versions?.[0]?.secretString;
+  if (change === undefined || text === undefined) return undefined;
+  const stored = existing?.fields ?? {};
+  const { sameServer = [], ...fields } = JSON.parse(text) as { sameServer?: readonly string[] };
+  if (sameServer.length === 0 || "sameServer" in stored) return undefined;
+  const secretString = JSON.stringify(fields);
+  const isUnchanged = secretString === JSON.stringify(stored);
+  return isUnchanged ? [] : [{ ...change, versions: [{ secretString }] }];
+}
+
+/**
+ * Formats an alias for `sameServer`, such as `pooler:6432`. If a PostgreSQL pooler serves the
+ * database under another name, the entry includes that name: `pooler:6432/shop_pooled`.
+ */
+export function formatAlias(alias: Endpoint, { values }: Evaluation, fields: Fields): string {
   const engine = engineOf(String(fields["engine"]));
-  const address = addressOf(alias, engine);
-  const { database } =
-    [...loginsIn(values).values()].find(
-      ({ endpoints, user }) =>
-        user && endpoints?.some((each) => addressOf(each, engine) === address),
-    ) ?? {};
+  const address = formatAddress(alias, engine);
+  const loginAtAlias = [...loginsIn(values).values()].find(
+    ({ endpoints, user }) =>
+      user && endpoints?.some((each) => formatAddress(each, engine) === address),
+  );
+  const database = loginAtAlias?.database;
   const isRenamed = engine === "postgres" && database && database !== fields["dbname"];
   return isRenamed ? `${address}/${database}` : address;
 }
 
-export function placeOf({
-  endpoints = [],
-  database: dbname,
+/** Returns the fields of a login's secret that change when its database moves. */
+export function locationFields({
+  endpoints,
+  database,
   authSource,
-}: Login): Fields & Pick<Account, "host" | "port"> {
-  return { host: endpoints[0]?.host ?? "", port: endpoints[0]?.port, dbname, authSource };
+}: LoginWithHost): Fields & Endpoint {
+  const { host, port } = endpoints[0];
+  return { host, port, dbname: database, authSource };
 }

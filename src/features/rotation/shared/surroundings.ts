@@ -1,5 +1,5 @@
-// What a rotation set-up asks the server before it writes: the values of other environments,
-// and how the secrets that hold the password are protected.
+// Reads what a rotation set-up must know before it writes: the values of the environments that it
+// affects, and how the secrets that now hold the password are protected.
 import type {
   GetEnvironmentResponse,
   ListEnvironmentsRequest,
@@ -13,31 +13,36 @@ import { unreadableAmong, type PermissionChecker } from "../../../contract/permi
 import { SetupRejected } from "../../environments/shared/login-account.ts";
 import type { Sources } from "../../environments/shared/what-if.ts";
 
-export interface Target {
+/** Selects an environment by its name or, if it has no definition, by its folders. */
+export interface EnvironmentSelector {
   readonly name?: string;
   readonly folders?: readonly string[];
 }
 
 export interface SetupClient extends Describer, PermissionChecker {
   getEnvironment(
-    request: Target & { view: "secrets" | "sources" },
+    request: EnvironmentSelector & { view: "secrets" | "sources" },
   ): Promise<GetEnvironmentResponse>;
   listEnvironments(request: ListEnvironmentsRequest): Promise<ListEnvironmentsResponse>;
 }
 
-/** Undefined unless the caller may read it all. It asks first: a denied read can raise an alarm. */
+/**
+ * Reads an environment's stored values. Returns undefined unless the caller may read all of them.
+ * This function checks the permissions before it reads, because a denied read can raise an alarm.
+ */
 export async function readSources(
-  reader: SetupClient,
-  target: Target,
+  client: SetupClient,
+  environment: EnvironmentSelector,
 ): Promise<Sources | undefined> {
-  const listed = foldersIn(await reader.getEnvironment({ ...target, view: "secrets" }));
+  const listed = foldersIn(await client.getEnvironment({ ...environment, view: "secrets" }));
   if (listed.some(({ isPartial }) => isPartial)) return undefined;
   const names = listed.flatMap(({ secrets, definition }) => [
     ...secrets.filter(hasVariables).map(({ name }) => name),
     ...(definition?.uses ?? []),
   ]);
-  if ((await unreadableAmong(reader, names)).length > 0) return undefined;
-  const response = await reader.getEnvironment({ ...target, view: "sources" });
+  if ((await unreadableAmong(client, names)).length > 0) return undefined;
+  const response = await client.getEnvironment({ ...environment, view: "sources" });
+  // Add the secrets that are scheduled for deletion, because a new secret cannot take their names.
   const folders = foldersIn(response).map((folder, at) => {
     const deleted = listed[at]?.secrets.filter(({ isDeleted }) => isDeleted) ?? [];
     return { ...folder, secrets: [...folder.secrets, ...deleted] };
@@ -45,9 +50,11 @@ export async function readSources(
   return { folders, used: response.used.map(secretIn) };
 }
 
-export async function requireNoPolicy(reader: SetupClient, names: Iterable<string>): Promise<void> {
+/** Rejects the set-up if a secret has a resource policy, which the login's secret would lack. */
+export async function requireNoPolicy(client: SetupClient, names: Iterable<string>): Promise<void> {
   for (const secretId of new Set(names)) {
-    if (!(await reader.getResourcePolicy({ secretId })).resourcePolicy) continue;
+    const { resourcePolicy } = await client.getResourcePolicy({ secretId });
+    if (!resourcePolicy) continue;
     throw new SetupRejected(
       `${secretId} has a resource policy, which would not apply to the login's secret`,
       "Remove the policy, set up the rotation, and then attach the policy to both secrets.",
@@ -55,12 +62,15 @@ export async function requireNoPolicy(reader: SetupClient, names: Iterable<strin
   }
 }
 
-/** For a new secret that takes over the password of `holders`. */
-export async function protectionOf(
-  reader: SetupClient,
-  holders: readonly string[],
+/**
+ * Returns the KMS key, tags and description that a new login inherits from the secrets that now
+ * hold its password. Rejects the set-up if those secrets disagree on the key or on a tag's value.
+ */
+export async function requireCommonProtection(
+  client: SetupClient,
+  passwordSecrets: readonly string[],
 ): Promise<Protection> {
-  const protection = await commonProtection(reader, holders);
+  const protection = await commonProtection(client, passwordSecrets);
   if (typeof protection !== "string") return protection;
   throw new SetupRejected(protection, "The login's secret takes those over, so make them agree.");
 }
