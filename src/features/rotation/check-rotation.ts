@@ -1,4 +1,13 @@
-// CheckRotation: a dry run in which the rotation function tests what a rotation will need.
+// CheckRotation is a dry run of a rotation. It stores nothing, and has two parts:
+//
+// 1. The rotation function tests its target, for example that the current password logs in and
+//    that the user may change it. A request with `copiesOnly` skips this part.
+// 2. The node looks for what a rotation would break elsewhere: a variable whose database has moved,
+//    a copy of the credential, or a standby region that has taken the secret over.
+//
+// A rotation set-up checks a login such as `shop/prod/DB_LOGIN` before it creates that secret. It
+// sends the value in the field `setup`, and both parts then run as if the value were stored. The
+// caller needs the same permissions as for storing and rotating it.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { isHiddenTombstone } from "../../core/secrets/placement.ts";
@@ -18,76 +27,95 @@ import {
 } from "./operations/rotation-functions.ts";
 import {
   RotationError,
+  type CheckCall,
   type Finding,
   type RotationFunction,
 } from "./functions/rotation-function.ts";
 import { rotationRequirements } from "./operations/requirements.ts";
 import { HostedSecrets, inNameOf } from "./hosted-secrets.ts";
-import { movedFindings } from "./moved-database.ts";
-import { askStandbys, doubtText } from "./standbys.ts";
-import { remainingCopies, type CopyFinding } from "./remaining-copies.ts";
+import { checkForMovedDatabase } from "./moved-database.ts";
+import { askStandbys, describeTakeover, type Doubt } from "./standbys.ts";
+import type { CopyFinding } from "./copy-findings.ts";
+import { findRemainingCopies } from "./remaining-copies.ts";
 
 export type FunctionAt = (place: FunctionPlace) => RotationFunction;
 
+interface CheckFinding extends CopyFinding {
+  /** The standby region that may have taken the secret over, if the finding is about one. */
+  readonly region?: string;
+}
+
 const timeoutMs = 40_000;
-/** Limit on concurrent checks: each may hold driver processes that are connected to a target. */
+/** Concurrent checks are limited, because each may run database drivers in child processes. */
 const maxChecks = 4;
 
 /** `functionAt` must resolve functions in the same way as for a real rotation. */
 export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotation"> {
-  let underWay = 0;
-  const checkRotation = async (call: OperationCall, given: RequestOf<"CheckRotation">) => {
-    const secret = findLiveSecret(call, given.secretId);
-    if (given.copiesOnly === true) {
-      return resultOf(await surroundings(call, secret, given.rotationLambdaArn));
+  let runningChecks = 0;
+  const checkRotation = async (call: OperationCall, request: RequestOf<"CheckRotation">) => {
+    const secret = findLiveSecret(call, request.secretId);
+    if (request.copiesOnly === true) {
+      return summarize(await checkSideEffects(call, secret, request.rotationLambdaArn));
     }
-    const request = { rotationLambdaArn: resolveFunctionName(call.deps, given.rotationLambdaArn) };
-    const functionArn = request.rotationLambdaArn ?? secret.rotation?.functionArn;
-    if (functionArn === undefined) throw refuseCall("rotation_not_configured", {});
-    requireArn(functionArn);
-    const { group, identity, functionRules } = call.deps;
-    const place = findRotationFunction({ view: group.view, identity, functionRules }, functionArn);
-    if (place === undefined) throw refuseCall("rotation_function_denied", {});
     const { name, arn, rotation } = secret;
-    // As in RotateSecret, a caller who names a function becomes the rotation's principal. Otherwise
-    // the principal who configured the rotation stays.
-    const responding = request.rotationLambdaArn === undefined ? rotation : undefined;
-    const deps = { ...call.deps, authorize: () => undefined };
-    const ownCall = () => callWith(call, { deps });
+    const requestedArn = resolveFunctionName(call.deps, request.rotationLambdaArn);
+    const functionArn = requestedArn ?? rotation?.functionArn;
+    const place = requireFunction(call, functionArn);
+    // As in RotateSecret, a function that the request names runs with the caller's permissions.
+    // Otherwise the function runs as the principal who configured the rotation.
+    const runsAsOwner = requestedArn === undefined && rotation !== undefined;
+    const depsWithoutAuthorization = { ...call.deps, authorize: () => undefined };
     const secrets = new HostedSecrets({
       target: { name, arn },
       attempt: undefined,
-      unsaved: given.setup?.secretString,
-      ownCall,
-      callInName: () => (responding === undefined ? call : inNameOf(call, responding)),
+      unsaved: request.setup?.secretString,
+      ownCall: () => callWith(call, { deps: depsWithoutAuthorization }),
+      callInName: () => (runsAsOwner ? inNameOf(call, rotation) : call),
     });
     const signal = AbortSignal.timeout(timeoutMs);
-    if (underWay >= maxChecks) throw refuseCall("overloaded", { full: "rotation_checks" });
-    underWay += 1;
+    if (runningChecks >= maxChecks) throw refuseCall("overloaded", { full: "rotation_checks" });
+    runningChecks += 1;
     try {
-      const check = { secretArn: arn, signal, secrets, metadata: metadataOf(secret) };
-      const findings = await findingsOf(functionAt, place, {
-        ...check,
-        isReadOnly: given.setup?.readOnly,
+      const atTarget = await checkTarget(functionAt, place, {
+        secretArn: arn,
+        signal,
+        secrets,
+        metadata: rotation?.partner?.metadata,
+        isReadOnly: request.setup?.readOnly,
       });
-      return resultOf([...findings, ...(await surroundings(call, secret, functionArn))]);
+      const sideEffects = await checkSideEffects(call, secret, functionArn);
+      return summarize([...atTarget, ...sideEffects]);
     } finally {
-      underWay -= 1;
+      runningChecks -= 1;
     }
   };
   return {
-    async CheckRotation(call, given) {
-      if (given.setup === undefined) return checkRotation(call, given);
-      const result = await checkRotation(await asIfStored(call, given), {
-        ...given,
-        copiesOnly: false,
-      });
+    async CheckRotation(call, request) {
+      if (request.setup === undefined) return checkRotation(call, request);
+      const planned = await asIfStored(call, request);
+      // A set-up sends `copiesOnly` only for older servers, which ignore the field `setup`.
+      const result = await checkRotation(planned, { ...request, copiesOnly: false });
       return { ...result, isForSetup: true };
     },
   };
 }
 
-/** Returns a call that sees the unsaved value. Throws unless the caller may store and rotate it. */
+function requireFunction(call: OperationCall, functionArn: string | undefined): FunctionPlace {
+  if (functionArn === undefined) throw refuseCall("rotation_not_configured", {});
+  // The name of a known function has been resolved to an ARN by now.
+  if (!functionArn.startsWith("arn:")) {
+    throw refuseCall("rotation_function_unknown", { name: functionArn });
+  }
+  const { group, identity, functionRules } = call.deps;
+  const place = findRotationFunction({ view: group.view, identity, functionRules }, functionArn);
+  if (place === undefined) throw refuseCall("rotation_function_denied", {});
+  return place;
+}
+
+/**
+ * Returns a call whose view of the store includes the unsaved value in `setup`, if there is one.
+ * Throws unless the caller may store that value, and may then check and rotate the secret.
+ */
 async function asIfStored(
   call: OperationCall,
   { secretId: name, rotationLambdaArn, setup = {} }: RequestOf<"CheckRotation">,
@@ -96,7 +124,8 @@ async function asIfStored(
   if (secretString === undefined) return call;
   const { group, entropy } = call.deps;
   const stored = group.view.secret(name);
-  // A tag that is only planned must not open a stored secret to the caller.
+  // Ignore the request's tags if the secret exists. A policy may allow access by tag, so a caller
+  // could otherwise gain access to the secret by claiming a tag that it does not have.
   const write =
     stored && !isHiddenTombstone(stored)
       ? ({ action: "update" } as const)
@@ -112,30 +141,34 @@ async function asIfStored(
   return planned;
 }
 
-/** What a rotation would break outside its target. */
-async function surroundings(
+/** Reports what a rotation would break outside its target. */
+async function checkSideEffects(
   call: OperationCall,
   secret: SecretRecord,
   functionArn = secret.rotation?.functionArn,
-): Promise<CopyFinding[]> {
-  const [moved, copies, doubt] = await Promise.all([
-    movedFindings(call, secret),
-    remainingCopies(call, secret, functionArn),
+): Promise<CheckFinding[]> {
+  const [moved, copies, takeover] = await Promise.all([
+    checkForMovedDatabase(call, secret),
+    findRemainingCopies(call, secret, functionArn),
     askStandbys(call.deps, secret),
   ]);
-  if (doubt === undefined) return [...moved, ...copies];
-  const sentence = `${doubtText(doubt)}. Scheduled rotations wait, because one here would break the password there.${doubt.isPrimary ? "" : " Repair the link, or rotate manually if you know that it has not taken over."}`;
-  return [
-    ...moved,
-    ...copies,
-    { verdict: doubt.isPrimary ? "fails" : "untried", region: doubt.region, sentence },
-  ];
+  const findings = [...moved, ...copies];
+  return takeover === undefined ? findings : [...findings, takeoverFinding(takeover)];
 }
 
-function resultOf(findings: readonly CopyFinding[]): ResponseOf<"CheckRotation"> {
+function takeoverFinding(takeover: Doubt): CheckFinding {
+  const { region, isPrimary } = takeover;
+  const sentence = `${describeTakeover(takeover)}. Scheduled rotations wait, because one here would break the password there.`;
+  if (isPrimary) return { verdict: "fails", region, sentence };
+  const advice = "Repair the link, or rotate manually if you know that it has not taken over.";
+  return { verdict: "untried", region, sentence: `${sentence} ${advice}` };
+}
+
+function summarize(findings: readonly CheckFinding[]): ResponseOf<"CheckRotation"> {
   return {
     passed: findings.every(({ verdict }) => verdict !== "fails"),
-    // A login without a list of addresses may have a pooler, through which rotations work.
+    // A mere warning that the database may have moved does not make the check incomplete. The other
+    // address may be a connection pooler, through which rotations work.
     complete: findings.every(
       ({ verdict, hasMoved }) => verdict === "works" || (verdict === "untried" && hasMoved),
     ),
@@ -143,18 +176,8 @@ function resultOf(findings: readonly CopyFinding[]): ResponseOf<"CheckRotation">
   };
 }
 
-/** Rejects a name that did not resolve to an ARN: no function has that name. */
-function requireArn(name: string): void {
-  if (!name.startsWith("arn:")) throw refuseCall("rotation_function_unknown", { name });
-}
-
-function metadataOf({ rotation }: SecretRecord): CheckCall["metadata"] {
-  return rotation?.partner?.metadata;
-}
-
-type CheckCall = Parameters<NonNullable<RotationFunction["check"]>>[0];
-
-async function findingsOf(
+/** Runs the rotation function's own check, and reports an expected error as a failed finding. */
+async function checkTarget(
   functionAt: FunctionAt,
   place: FunctionPlace,
   call: CheckCall,

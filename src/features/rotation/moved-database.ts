@@ -1,5 +1,15 @@
-// After a database has moved, a rotation would change the password at the old server, and give the
-// application one that the new server rejects.
+// Keeps a scheduled rotation from breaking an application whose database has moved.
+//
+// Suppose that DB_URL takes its password from the secret DB_LOGIN, whose host is `old-db`, and an
+// operator points DB_URL at `new-db`. A rotation would change the password at `old-db`, and give
+// the application a password that `new-db` rejects.
+//
+// If the login has the field `sameServer`, even an empty one, all its addresses are known. Any
+// other address then fails the rotation's check, and the scheduled rotation waits. Without that
+// field, the other address may be a connection pooler, so the check only warns.
+//
+// Variables are read with the permissions of the caller or of the rotation's owner, who is the
+// principal that configured it. A variable that this principal may not read is never reported.
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { warningOf, type Problem } from "../../contract/health/finding.ts";
 import {
@@ -20,54 +30,43 @@ import { membersIfAny } from "./functions/login.ts";
 import type { Finding } from "./functions/rotation-function.ts";
 import { inNameOf } from "./hosted-secrets.ts";
 
-/** Names a variable of the login's own environment that has moved, if the caller may read both. */
-async function movedDatabase(
+/** Returns a finding if a variable in the login's own environment uses it at another address. */
+export async function checkForMovedDatabase(
   call: OperationCall,
   login: SecretRecord,
-): Promise<string | undefined> {
-  if (storedAccount(currentText(call, login)) === undefined) return undefined;
-  let home = folderOf(login.name);
-  while (home !== "" && !findDefinition(call, home)) home = folderOf(home.slice(0, -1));
-  return moveIn(call, home, login);
+): Promise<Finding[]> {
+  const mismatch = await findMismatchInOwnEnvironment(call, login);
+  if (mismatch === undefined) return [];
+  return [{ verdict: mismatchVerdict(call, login), sentence: `${mismatch}.`, hasMoved: true }];
 }
 
-async function moveIn(
-  call: OperationCall,
-  home: string,
-  login: SecretRecord,
-): Promise<string | undefined> {
-  if (home !== "" && !isMet(call, toReadEnvironment(call, home))) return undefined;
-  const outline = await Outline.ofStored(call, home || [folderOf(login.name)]);
-  return outline && movesIn(outline, [login])[0]?.sentence;
-}
-
-export async function movedFindings(call: OperationCall, login: SecretRecord): Promise<Finding[]> {
-  const move = await movedDatabase(call, login);
-  if (move === undefined) return [];
-  const sentence = `${move}.`;
-  return [{ verdict: listsAddresses(call, login) ? "fails" : "untried", sentence, hasMoved: true }];
-}
-
-/** An unlisted address in any environment that uses the login may still accept an old password. */
+/**
+ * Returns a finding if any environment uses the login at an address that the login does not list.
+ * A rotation may not reach that address, so it does not prove that an old password is retired.
+ */
 export async function objectionsTo(call: OperationCall, login: SecretRecord): Promise<Finding[]> {
-  const own = await movedFindings(call, login);
-  for (const folder of own.length === 0 ? await reachedBy(call, [login.name]) : []) {
-    if ((await moveIn(call, folder, login)) === undefined) continue;
+  const inOwnEnvironment = await checkForMovedDatabase(call, login);
+  if (inOwnEnvironment.length > 0) return inOwnEnvironment;
+  for (const folder of await reachedBy(call, [login.name])) {
+    if ((await findMismatch(call, folder, login)) === undefined) continue;
     const sentence = `${folder} uses it at another address, which a rotation does not reach.`;
-    return [{ verdict: listsAddresses(call, login) ? "fails" : "untried", sentence }];
+    return [{ verdict: mismatchVerdict(call, login), sentence }];
   }
-  return own;
+  return [];
 }
 
-/** For a caller who may not read the values: whether the rotation's owner would see a lock-out. */
+/**
+ * Whether the database has moved, judged by the variables that the rotation's owner may read. The
+ * result names no variable, so it can be shown to a caller who may not read them.
+ */
 export async function hasMovedForOwner(call: OperationCall, login: SecretRecord): Promise<boolean> {
   const { rotation } = login;
   if (!rotation || !principalIn(rotation.principal)) return false;
-  const objections = await objectionsTo(inNameOf(call, rotation), login);
-  return objections.some(({ verdict }) => verdict === "fails");
+  const findings = await objectionsTo(inNameOf(call, rotation), login);
+  return findings.some(({ verdict }) => verdict === "fails");
 }
 
-/** Why the scheduled rotation must wait. The environment is read as the rotation's owner. */
+/** Returns why the scheduled rotation must wait, if its owner can see that the database moved. */
 export async function movedProblem(
   call: OperationCall,
   login: SecretRecord,
@@ -77,10 +76,12 @@ export async function movedProblem(
     return undefined;
   }
   const waits = `The rotation of ${name} waits`;
+  // Without the index, the node cannot list the variables to check their addresses.
   if (!call.deps.group.view.isIndexComplete()) {
     return warningOf(`${waits}: the index is being rebuilt.`, "It starts after that.");
   }
-  if ((await movedDatabase(inNameOf(call, rotation), login)) === undefined) return undefined;
+  const mismatch = await findMismatchInOwnEnvironment(inNameOf(call, rotation), login);
+  if (mismatch === undefined) return undefined;
   // A caller of `doctor` may be unable to read the environment, so the variable is not named.
   return warningOf(
     `${waits}: a variable takes its password, but connects to another address.`,
@@ -88,11 +89,42 @@ export async function movedProblem(
   );
 }
 
-/** Without the list, another address may be a pooler through which rotations have always worked. */
-function listsAddresses(call: OperationCall, login: SecretRecord): boolean {
-  return membersIfAny(currentText(call, login))?.["sameServer"] !== undefined;
+/** The login's own environment is the nearest enclosing folder that has a definition. */
+async function findMismatchInOwnEnvironment(
+  call: OperationCall,
+  login: SecretRecord,
+): Promise<string | undefined> {
+  if (storedAccount(currentText(call, login)) === undefined) return undefined;
+  let folder = folderOf(login.name);
+  while (folder !== "" && !findDefinition(call, folder)) folder = folderOf(folder.slice(0, -1));
+  return findMismatch(call, folder, login);
 }
 
-function currentText({ deps }: OperationCall, login: SecretRecord): string {
-  return valueOf(deps, login, login.labels.get(currentLabel))?.text ?? "";
+/**
+ * Returns a message about the first variable of `environment` that uses the login at an unlisted
+ * address. If `environment` is the empty string, this function searches the login's folder instead.
+ */
+async function findMismatch(
+  call: OperationCall,
+  environment: string,
+  login: SecretRecord,
+): Promise<string | undefined> {
+  const hasDefinition = environment !== "";
+  if (hasDefinition && !isMet(call, toReadEnvironment(call, environment))) return undefined;
+  const target = hasDefinition ? environment : [folderOf(login.name)];
+  const outline = await Outline.ofStored(call, target);
+  return outline && movesIn(outline, [login])[0]?.sentence;
+}
+
+function mismatchVerdict(call: OperationCall, login: SecretRecord): Finding["verdict"] {
+  return listsAddresses(call, login) ? "fails" : "untried";
+}
+
+function listsAddresses(call: OperationCall, login: SecretRecord): boolean {
+  const text = currentText(call, login);
+  return text !== undefined && membersIfAny(text)?.["sameServer"] !== undefined;
+}
+
+function currentText({ deps }: OperationCall, login: SecretRecord): string | undefined {
+  return valueOf(deps, login, login.labels.get(currentLabel))?.text;
 }

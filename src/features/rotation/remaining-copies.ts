@@ -1,16 +1,20 @@
-// What the rotation of a credential would leave behind: its copies in the secret's folder and, for
-// a database's login, in the whole region. If users alternate, a fixed user name is one too.
+// Searches for copies of a credential, which would stop working when the original is rotated.
+//
+// The search has three phases. The last two run only if the credential is a database login.
+//
+// 1. It scans the rotated secret's folder for the current and the previous credential.
+// 2. It scans the whole region in the same way.
+// 3. It resolves the environments around each occurrence, to learn where the password is used.
+//    For example, `job/DB_PASSWORD` is a copy if `job/DB_HOST` names the rotated login's server.
+//
+// If users alternate, the third phase also finds fixed users: logins that get the password by
+// reference, but spell out the user `app`, which the next rotation changes to `app_clone`.
+//
+// The search uses only values that the caller may read. If it reaches a limit on time or memory,
+// it reports that copies may have been missed.
 import { jsonFields, plainValue } from "../../base/json-object.ts";
 import { parseDefinition, type Definition } from "../../contract/environment-definition.ts";
-import {
-  engineAt,
-  canonicalHost,
-  minDistinctLength,
-  loginsOf,
-  type FolderLogin,
-  Outline,
-  reachedAmong,
-} from "../environments/api.ts";
+import { loginsOf, type FolderLogin, Outline, reachedAmong } from "../environments/api.ts";
 import { connectionIn } from "../../contract/login-grammar.ts";
 import { folderOf, nameOf } from "../../contract/references.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
@@ -18,272 +22,244 @@ import { currentLabel, previousLabel, type SecretRecord } from "../../core/secre
 import { currentValues, type CurrentValue } from "../../core/services/exposure/current-values.ts";
 import { mayRead, valueOf, type OpenedValue } from "../../core/services/exposure/stored-parts.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import type { Finding } from "./functions/rotation-function.ts";
+import {
+  fixedUserFinding,
+  gapFinding,
+  judgeOccurrence,
+  matchAccount,
+  withoutCloneSuffix,
+  type AccountMatch,
+  type CopyFinding,
+  type Occurrence,
+  type RotatedSecret,
+} from "./copy-findings.ts";
 
-export interface CopyFinding extends Finding {
-  /** The secret that has the copy. */
-  readonly copy?: string;
-  /** Or the region that may have taken the secret over. */
-  readonly region?: string;
-}
-
-/** The fields that the built-in functions change. */
+/** The fields that the built-in rotation functions replace with a new credential. */
 const rotatedFields = ["password", "refresh_token", "access_token"];
-/** A password such as `postgres` is also the name of a user or a database. */
+/** A variable such as DB_USER=postgres is not a copy, even if the password is `postgres` too. */
 const harmlessName = /(?:^|[/_])(?:USER|USERNAME|NAME|HOST|DB|DATABASE|ENGINE|DRIVER|TYPE)$/i;
-/** Listed in docs/reference/limits.md. */
-const limits = { named: 50, held: 20_000, ms: 20_000 };
+/** Keep these limits in step with docs/reference/limits.md. */
+const limits = { findings: 50, entriesInMemory: 20_000, phaseMs: 20_000 };
 
-function credentialsIn(text: string | undefined): readonly string[] {
-  const fields = jsonFields(text ?? "");
-  if (fields === undefined) return text ? [text.replace(/[\r\n]+$/, "")] : [];
-  return rotatedFields.map((key) => plainValue(fields.get(key) ?? '""')).filter(Boolean);
-}
-
-export async function remainingCopies(
+export async function findRemainingCopies(
   call: OperationCall,
   secret: SecretRecord,
   functionArn: string | undefined,
 ): Promise<readonly CopyFinding[]> {
-  const [text = "", earlier] = [currentLabel, previousLabel].map(
-    (label) => valueOf(call.deps, secret, secret.labels.get(label))?.text,
-  );
-  const [current, previous] = [credentialsIn(text), credentialsIn(earlier)];
-  if (current.length === 0) return [];
-  if (!mayRead(call, secret)) return [notSearched("you may not read the secret")];
-  const field = (key: string): string => plainValue(jsonFields(text)?.get(key) ?? '""');
-  return new Search(call, {
+  const currentText = valueOf(call.deps, secret, secret.labels.get(currentLabel))?.text;
+  const previousText = valueOf(call.deps, secret, secret.labels.get(previousLabel))?.text;
+  const current = credentialsIn(currentText);
+  if (currentText === undefined || current.length === 0) return [];
+  // Without this check, a caller could store a guess of the password and see it reported as a copy.
+  if (!mayRead(call, secret)) return [gapFinding("you may not read the secret")];
+  const fields = jsonFields(currentText);
+  const isSingleUser = functionArn !== undefined && /single-?user/i.test(functionArn);
+  return new CopySearch(call, {
     secret,
     current,
-    previous,
-    host: field("host"),
-    port: Number(field("port")) || undefined,
-    user: baseUser(field("username")),
-    alternates: field("masterarn") !== "" && !/single-?user/i.test(functionArn ?? ""),
+    previous: credentialsIn(previousText),
+    host: fieldOrEmpty(fields, "host"),
+    port: Number(fieldOrEmpty(fields, "port")) || undefined,
+    user: withoutCloneSuffix(fieldOrEmpty(fields, "username")),
+    alternates: fieldOrEmpty(fields, "masterarn") !== "" && !isSingleUser,
   }).run();
 }
 
-interface Rotated {
-  readonly secret: SecretRecord;
-  readonly current: readonly string[];
-  readonly previous: readonly string[];
-  /** Empty unless the secret is a database's login. */
-  readonly host: string;
-  readonly port: number | undefined;
-  readonly user: string;
-  readonly alternates: boolean;
+/** Returns the passwords and tokens in a JSON object. Any other text is itself the credential. */
+function credentialsIn(text: string | undefined): readonly string[] {
+  if (!text) return [];
+  const fields = jsonFields(text);
+  if (fields === undefined) return [text.replace(/[\r\n]+$/, "")];
+  return rotatedFields.map((key) => fieldOrEmpty(fields, key)).filter(Boolean);
 }
 
-/** Whose password a login has: the rotated user's, or that of another server or user. */
-type Use = "same" | "other" | "unknown";
-
-/** A secret, or a field of one, in which the credential is written out. */
-interface Holder {
-  readonly name: string;
-  readonly isCurrent: boolean;
-  readonly isNear: boolean;
-  /** Whether the rest of its text has them, possibly in a form that the grammar cannot read. */
-  readonly hasHost: boolean;
-  readonly hasUser: boolean;
+function fieldOrEmpty(fields: ReadonlyMap<string, string> | undefined, key: string): string {
+  const json = fields?.get(key);
+  return json === undefined ? "" : plainValue(json);
 }
 
-class Search {
+/** In this class, a location is a secret such as `job/URL`, or a field such as `job/config#url`. */
+class CopySearch {
   readonly #call: OperationCall;
-  readonly #rotated: Rotated;
-  readonly #home: string;
-  /** By `NAME` or `NAME#KEY`, like `#uses` and `#fixedUsers`. */
-  readonly #holders = new Map<string, Holder>();
-  readonly #uses = new Map<string, Set<Use>>();
+  readonly #rotated: RotatedSecret;
+  readonly #rotatedFolder: string;
+  /** The occurrences of the credential, keyed by location. */
+  readonly #occurrences = new Map<string, Occurrence>();
+  /** Records whether the logins that use each location's password are for the rotated account. */
+  readonly #matches = new Map<string, Set<AccountMatch>>();
+  /** The locations of user names that would not follow a rotation. */
   readonly #fixedUsers = new Set<string>();
-  /** Those that hold the credential, or may refer to it. */
-  readonly #folders = new Set<string>();
+  /** The folders that contain the credential, or may contain a reference to it. */
+  readonly #foldersToResolve = new Set<string>();
+  /** The definitions of the environments that the scans have seen, keyed by folder. */
   readonly #definitions = new Map<string, Definition>();
+  /** The reasons why the search may have missed a copy. */
   readonly #gaps = new Set<string>();
 
-  constructor(call: OperationCall, rotated: Rotated) {
+  constructor(call: OperationCall, rotated: RotatedSecret) {
     this.#call = call;
     this.#rotated = rotated;
-    this.#home = folderOf(rotated.secret.name);
+    this.#rotatedFolder = folderOf(rotated.secret.name);
   }
 
   async run(): Promise<CopyFinding[]> {
-    const [call, rotated] = [this.#call, this.#rotated];
+    const call = this.#call;
     if (!call.deps.group.view.isIndexComplete()) this.#gaps.add("the index is being rebuilt");
-    await this.#scan(currentValues(call, { folder: this.#home }), "the folder is too large");
-    if (rotated.host !== "") {
+    const folder = this.#rotatedFolder;
+    await this.#scan(currentValues(call, { folder }), "the folder is too large");
+    const isDatabaseLogin = this.#rotated.host !== "";
+    if (isDatabaseLogin) {
       await this.#scan(currentValues(call, {}), "only a part of this large region was searched");
-      await this.#readLogins();
+      await this.#resolveLogins();
     }
-    const held = Array.from(this.#holders, ([place, holder]) =>
-      findingOf(place, holder, this.#uses.get(place) ?? this.#uses.get(holder.name), rotated),
-    );
-    // Failures first, and of those the ones in other folders, which a set-up does not convert.
-    const rank = ({ verdict, copy = "" }: CopyFinding): string =>
-      [verdict, folderOf(copy) === this.#home, copy !== rotated.secret.name].join();
-    const findings = [
-      ...held,
-      ...Array.from(this.#fixedUsers, (each) => fixedUser(each, rotated)),
-    ].sort((one, other) => rank(one).localeCompare(rank(other)));
-    return [...findings.slice(0, limits.named), ...Array.from(this.#gaps, notSearched)];
+    return this.#report();
   }
 
-  /** Each phase may take half of the caller's remaining time, so that there is a response. */
-  #timer(): () => boolean {
+  #report(): CopyFinding[] {
+    const findings = Array.from(this.#occurrences, ([location, occurrence]) => {
+      const matches = this.#matches.get(location) ?? this.#matches.get(occurrence.secretName);
+      return judgeOccurrence(location, occurrence, matches ?? new Set(), this.#rotated);
+    });
+    for (const location of this.#fixedUsers) {
+      findings.push(fixedUserFinding(location, this.#rotated));
+    }
+    findings.sort((one, other) => this.#sortKey(one).localeCompare(this.#sortKey(other)));
+    return [...findings.slice(0, limits.findings), ...Array.from(this.#gaps, gapFinding)];
+  }
+
+  /**
+   * The report is cut off at a limit, so the most important findings must sort first. The verdicts
+   * sort alphabetically: fails, untried, works. Within a verdict, copies in other folders come
+   * first, because a rotation set-up does not convert them. Next are the rotated secret's own
+   * fields, and then the rest of its folder. A finding without `copy` counts as in the root folder.
+   */
+  #sortKey({ verdict, copy = "" }: CopyFinding): string {
+    if (!this.#isInSameFolder(copy)) return `${verdict} 1`;
+    return copy === this.#rotated.secret.name ? `${verdict} 2` : `${verdict} 3`;
+  }
+
+  #isInSameFolder(location: string): boolean {
+    return folderOf(location) === this.#rotatedFolder;
+  }
+
+  /**
+   * Returns a function that says whether the phase has run out of time. A phase gets at most half
+   * of the time until the caller's deadline, so that the caller still receives a response.
+   */
+  #startPhaseTimer(): () => boolean {
     const { clock } = this.#call.deps;
     const now = clock.monotonicMs();
-    const endMs = now + Math.min(limits.ms, (this.#call.caller.deadlineMs - now) / 2);
+    const endMs = now + Math.min(limits.phaseMs, (this.#call.caller.deadlineMs - now) / 2);
     return () => clock.monotonicMs() > endMs;
   }
 
-  async #scan(values: AsyncIterable<CurrentValue>, ifCutOff: string): Promise<void> {
-    const isLate = this.#timer();
+  async #scan(values: AsyncIterable<CurrentValue>, gapAtLimit: string): Promise<void> {
+    const isLate = this.#startPhaseTimer();
     for await (const { name, secret, value } of values) {
-      if (
-        isLate() ||
-        this.#holders.size + this.#folders.size + this.#definitions.size > limits.held
-      ) {
-        this.#gaps.add(ifCutOff);
+      const entries = this.#occurrences.size + this.#foldersToResolve.size + this.#definitions.size;
+      if (isLate() || entries > limits.entriesInMemory) {
+        this.#gaps.add(gapAtLimit);
         return;
       }
       if (secret.deletion !== undefined) continue;
-      if (typeof value !== "string") this.#inspect(secret, value);
-      else if (folderOf(name) === this.#home) {
+      const isReadable = typeof value !== "string";
+      if (isReadable) {
+        this.#inspectSecret(secret, value);
+      } else if (this.#isInSameFolder(name)) {
         this.#gaps.add("you may not read every secret of the folder");
       }
     }
   }
 
-  #inspect(secret: SecretRecord, { text = "", parts }: OpenedValue): void {
+  /** Records the credential's occurrences in one secret. A binary value counts as empty `text`. */
+  #inspectSecret(secret: SecretRecord, { text = "", parts }: OpenedValue): void {
     const { name } = secret;
     const { current, previous, host, user, alternates } = this.#rotated;
     const folder = folderOf(name);
-    const isNear = folder === this.#home;
+    const isInSameFolder = folder === this.#rotatedFolder;
     const definition = definesEnvironment(secret) && parseDefinition(folder, text);
     if (typeof definition === "object") this.#definitions.set(folder, definition);
-    if (alternates && text.includes("{{") && (isNear || text.includes(this.#home))) {
-      this.#folders.add(folder);
-    }
-    for (const { value, field } of [...parts, ...passwordIn(text)]) {
+    // A login with a fixed user does not contain the password, but only a reference to it.
+    const mayHaveFixedUser =
+      alternates && text.includes("{{") && (isInSameFolder || text.includes(this.#rotatedFolder));
+    if (mayHaveFixedUser) this.#foldersToResolve.add(folder);
+    for (const { value, field } of [...parts, ...decodedPasswordIn(text)]) {
       const isCurrent = current.includes(value);
-      if (
-        !(isCurrent || previous.includes(value)) ||
-        !mayBeCopy(this.#rotated.secret, name, field)
-      ) {
-        continue;
-      }
+      if (!isCurrent && !previous.includes(value)) continue;
+      if (!mayBeCopy(this.#rotated.secret, name, field)) continue;
       const rest = text.replace(value, "");
-      const holder = {
-        name,
+      this.#occurrences.set(nameOf({ secretId: name, key: field }), {
+        secretName: name,
         isCurrent,
-        isNear,
-        hasHost: rest.includes(host),
-        hasUser: rest.includes(user),
-      };
-      this.#holders.set(nameOf({ secretId: name, key: field }), holder);
-      this.#folders.add(folder);
+        isInSameFolder,
+        mentionsHost: rest.includes(host),
+        mentionsUser: rest.includes(user),
+      });
+      this.#foldersToResolve.add(folder);
     }
   }
 
-  async #readLogins(): Promise<void> {
-    const isLate = this.#timer();
-    // Any secret of these folders may refer to a holder.
-    const used = [...this.#definitions.values()]
+  /** Inspects the logins of the folders that the scans found, and of environments that use them. */
+  async #resolveLogins(): Promise<void> {
+    const isLate = this.#startPhaseTimer();
+    const folders = this.#foldersToResolve;
+    // An environment that uses any secret of these folders counts, because that secret may refer
+    // to the password without containing it.
+    const usedSecrets = [...this.#definitions.values()]
       .flatMap(({ uses }) => uses)
-      .filter((name) => this.#folders.has(folderOf(name)));
-    const heirs = await reachedAmong(this.#definitions, [...this.#folders, ...used]);
-    for (const folder of new Set([...this.#folders, ...heirs])) {
+      .filter((name) => folders.has(folderOf(name)));
+    const dependents = await reachedAmong(this.#definitions, [...folders, ...usedSecrets]);
+    for (const folder of new Set([...folders, ...dependents])) {
       const target = this.#definitions.has(folder) ? folder : [folder];
       const outline = isLate() ? undefined : await Outline.ofStored(this.#call, target);
       const logins = outline && loginsOf(outline);
       if (logins === undefined) this.#gaps.add("some folders have too many variables to resolve");
-      for (const login of logins ?? []) this.#judge(login);
+      for (const login of logins ?? []) this.#inspectLogin(login);
     }
   }
 
-  #judge(login: FolderLogin): void {
-    const { secret, current, previous, alternates } = this.#rotated;
-    const { user, password } = login.sources;
-    if (![...current, ...previous].includes(login.password?.value ?? "")) return;
-    const use = useOf(login, this.#rotated);
-    for (const place of password) this.#uses.set(place, new Set(this.#uses.get(place)).add(use));
-    // A set-up checks before it makes the variables of its own folder refer to the login.
-    const isNear = (place: string): boolean => folderOf(place) === this.#home;
-    const givesUser = (place: string): boolean =>
-      isNear(place) && this.#holders.get(place)?.hasUser !== false;
-    const isHalf = password.includes(`${secret.name}#password`)
-      ? !user.includes(`${secret.name}#username`)
-      : use === "same" && password.some(isNear) && !user.some(givesUser);
-    if (alternates && isHalf && user[0] !== undefined) this.#fixedUsers.add(user[0]);
+  #inspectLogin(login: FolderLogin): void {
+    const { current, previous, alternates } = this.#rotated;
+    if (login.password === undefined) return;
+    if (![...current, ...previous].includes(login.password.value)) return;
+    const match = matchAccount(login, this.#rotated);
+    for (const location of login.sources.password) {
+      const matches = this.#matches.get(location) ?? new Set();
+      this.#matches.set(location, matches.add(match));
+    }
+    const [userLocation] = login.sources.user;
+    if (alternates && userLocation !== undefined && this.#hasFixedUser(login, match)) {
+      this.#fixedUsers.add(userLocation);
+    }
+  }
+
+  /** Whether a rotation would give the login a new password, but not the new user. */
+  #hasFixedUser({ sources }: FolderLogin, match: AccountMatch): boolean {
+    const { name } = this.#rotated.secret;
+    if (sources.password.includes(`${name}#password`)) {
+      return !sources.user.includes(`${name}#username`);
+    }
+    // A rotation set-up runs this search before it makes the variables of the login's folder refer
+    // to the login. So assume that a user or a password from that folder will follow rotations.
+    const passwordWillFollow = sources.password.some((location) => this.#isInSameFolder(location));
+    const userWillFollow = sources.user.some((location) => {
+      const holdsOnlyPassword = this.#occurrences.get(location)?.mentionsUser === false;
+      return this.#isInSameFolder(location) && !holdsOnlyPassword;
+    });
+    return match === "same" && passwordWillFollow && !userWillFollow;
   }
 }
 
-/** As a driver reads it, without its escapes. */
-function passwordIn(text: string): { value: string; field?: string }[] {
-  const { password } = (/[=@]/.test(text) ? connectionIn(text) : undefined) ?? {};
+/** If the text is a connection string, returns its password with the escapes decoded. */
+function decodedPasswordIn(text: string): { value: string; field?: string }[] {
+  if (!/[=@]/.test(text)) return [];
+  const password = connectionIn(text)?.password;
   return password === undefined ? [] : [password];
 }
 
-function baseUser(name: string): string {
-  return name.replace(/_clone$/i, "");
-}
-
-function useOf({ endpoints = [], user }: FolderLogin, rotated: Rotated): Use {
-  if (endpoints.length === 0) return "unknown";
-  const isSameServer = endpoints.some(({ host, port }) => {
-    const isDefault = !(port && rotated.port) && engineAt(port ?? rotated.port) !== undefined;
-    return (
-      canonicalHost(host) === canonicalHost(rotated.host) && (port === rotated.port || isDefault)
-    );
-  });
-  return isSameServer && ["", rotated.user].includes(baseUser(user?.value ?? ""))
-    ? "same"
-    : "other";
-}
-
+/** The original is not a copy, but another field of the rotated secret, such as `url`, can be. */
 function mayBeCopy(rotated: SecretRecord, name: string, field: string | undefined): boolean {
-  const isOwn = name === rotated.name && (field === undefined || rotatedFields.includes(field));
-  return !isOwn && !harmlessName.test(field ?? name);
-}
-
-function findingOf(
-  place: string,
-  holder: Holder,
-  uses: ReadonlySet<Use> = new Set(),
-  rotated: Rotated,
-): CopyFinding {
-  const { name, isCurrent, isNear, hasHost, hasUser } = holder;
-  if (uses.has("other") && !uses.has("same")) {
-    // The other server may be a connection pooler or a replica.
-    const sentence = `${place} has the same password for another server or user, and will keep it.`;
-    return isCurrent
-      ? { verdict: "untried", copy: name, sentence }
-      : { verdict: "works", sentence };
-  }
-  if (!(uses.has("same") || isNear || (hasHost && hasUser))) {
-    const sentence = `${place} has the same password, for an unknown server. If it is this one, replace it with ${references(rotated)}.`;
-    const isRisk = isCurrent && rotated.current.some(({ length }) => length >= minDistinctLength);
-    return { verdict: "untried", sentence, ...(isRisk && { copy: name, risk: name }) };
-  }
-  const what = isCurrent
-    ? "a copy of the credential, which stops working after a rotation"
-    : "the credential from before the last rotation";
-  const sentence = `${place} holds ${what}. Replace it with ${references(rotated)}.`;
-  return { verdict: "fails", copy: name, sentence };
-}
-
-function references({ secret: { name }, alternates }: Rotated): string {
-  const user = alternates ? `, and its user with {{holdfast:${name}#username}}` : "";
-  return `a reference, such as {{holdfast:${name}#password}} (in a URL, {{holdfast:${name}#password|url}})${user}`;
-}
-
-function fixedUser(place: string, { secret }: Rotated): CopyFinding {
-  return {
-    verdict: "fails",
-    copy: place.replace(/#[^]*/, ""),
-    sentence: `${place} has a fixed user, but each rotation changes the user too. Replace the user with {{holdfast:${secret.name}#username}}.`,
-  };
-}
-
-function notSearched(why: string): CopyFinding {
-  return { verdict: "untried", sentence: `Copies of the credential may be missed: ${why}.` };
+  const isOriginal =
+    name === rotated.name && (field === undefined || rotatedFields.includes(field));
+  return !isOriginal && !harmlessName.test(field ?? name);
 }

@@ -1,6 +1,16 @@
-// The addresses in a login's field `sameServer`. A pooler there may have its own copy of the
-// password, so a rotation tries each one before and after the change. Every decision follows from
-// what the servers accept, so another leader can repeat an attempt that stopped at any point.
+// Makes a rotation verify a login at its aliases: the other addresses of its database, which are
+// listed in the field `sameServer`.
+//
+// Suppose that applications connect through PgBouncer at `pooler:6432`, which keeps its own copy of
+// the password. A rotation that tested only the database would succeed, and break them all. So:
+//
+// 1. Before the change, the current password must work at every alias.
+// 2. After the change, every alias must accept the new password within a few seconds.
+// 3. If an alias does not, the rotation restores the old password and waits for an operator. If it
+//    cannot restore the old password, it finishes with the new one and warns.
+//
+// These steps store no progress of their own. They find out which password each address accepts,
+// so a new leader can repeat an attempt that stopped at any point.
 import { setTimeout as pause } from "node:timers/promises";
 import {
   currentValue,
@@ -18,36 +28,42 @@ import {
 import type { DatabaseEngine } from "./database-engine.ts";
 import { proveSession, tryLogin } from "./log-in.ts";
 
-/** Begins the stored problem of a run that only an operator may resume. It must never change. */
+/**
+ * The error message of a rotation that went back to the old password begins with this text. The
+ * scheduler recognizes it, and waits for a manual retry. The message is stored, so never reword it.
+ */
 export const takenBack = "The rotation was taken back";
 
-/** How long the addresses may take to learn a password. The rest of a step is for restoring it. */
-const wait = { pausesMs: [1_000, 2_000, 3_000], limitMs: 15_000 };
+/** The pauses between attempts to log in with a new password, which an alias may learn late. */
+const retryPausesMs = [1_000, 2_000, 3_000];
+/** The aliases get half of a step's 30 seconds, which leaves time to restore the old password. */
+const aliasesTimeoutMs = 15_000;
 
 interface Strategy extends CredentialKind {
-  /** Makes the server accept `current` again. It is absent if a change leaves that working. */
+  /** Sets the old password again. A strategy omits this method if the old login keeps working. */
   restore?(call: RotationCall, pending: string, current: Login): Promise<void>;
 }
 
+/** Wraps a strategy, so that its steps also log in at each alias. */
 export function atEveryAddress(engine: DatabaseEngine, strategy: Strategy): CredentialKind {
-  const read = (text: string): Login => loginFrom(parseMembers(text), engine);
+  const parseLogin = (text: string): Login => loginFrom(parseMembers(text), engine);
   return {
     ...strategy,
 
     async set(call, pending) {
-      if (read(pending).sameServer?.length) await requireAddresses(call, engine);
+      if (parseLogin(pending).sameServer?.length) await requireUsableAliases(call, engine);
       await strategy.set(call, pending);
     },
 
     async test(call, pending) {
       await strategy.test(call, pending);
-      const problem = await problemAtAddresses(call, engine, read(pending), wait.pausesMs);
+      const problem = await tryAliases(call, engine, parseLogin(pending), retryPausesMs);
       if (problem === undefined) return;
       const current = await currentValue(call);
-      // A test rotation has changed nothing.
-      if (current === pending) throw notUsable(problem);
+      // A test rotation only tries the current value, so there is no password to restore.
+      if (current === pending) throw unusableAliasError(problem);
       const why = `an address in sameServer does not accept the new password (${problem.message}). A pooler must take passwords from the server, as PgBouncer does with auth_query.`;
-      if (await isRestored(call, strategy, pending, read(current))) {
+      if (await tryToRestore(call, strategy, pending, parseLogin(current))) {
         throw new RotationError("kept", `${takenBack}, because ${why}`);
       }
       call.warn?.(`The old password could not be restored, and ${why}`);
@@ -56,9 +72,9 @@ export function atEveryAddress(engine: DatabaseEngine, strategy: Strategy): Cred
     async check(call, current) {
       const findings = (await strategy.check?.(call, current)) ?? [];
       const hasFailed = findings.some(({ verdict }) => verdict === "fails");
-      if (hasFailed || !read(current).sameServer?.length) return findings;
+      if (hasFailed || !parseLogin(current).sameServer?.length) return findings;
       const look = async (): Promise<string[]> => {
-        const problem = await problemAtAddresses(call, engine, read(current));
+        const problem = await tryAliases(call, engine, parseLogin(current));
         if (problem !== undefined) throw problem;
         return [];
       };
@@ -68,66 +84,79 @@ export function atEveryAddress(engine: DatabaseEngine, strategy: Strategy): Cred
   };
 }
 
-async function requireAddresses(call: RotationCall, engine: DatabaseEngine): Promise<void> {
+/** Stops the rotation before it changes the password, if an alias is already unusable. */
+async function requireUsableAliases(call: RotationCall, engine: DatabaseEngine): Promise<void> {
   const current = await currentValue(call);
-  const problem = await problemAtAddresses(call, engine, loginFrom(parseMembers(current), engine));
+  const problem = await tryAliases(call, engine, loginFrom(parseMembers(current), engine));
   if (problem === undefined) return;
-  // Before a retry, an operator may have given the pooler the pending password.
+  // On a retry, a pooler may reject the current password because an operator has already given it
+  // the pending one. The rotation must then go on.
   if (call.isTargetUntouched !== true && isLoginRejection(problem)) return;
-  // If the server rejects the current value too, only going on can repair the login.
-  if ((await tryLogin(call, engine, current)).verdict === "works") throw notUsable(problem);
+  // If the database itself does not accept the current password, the alias is not at fault. The
+  // rotation goes on, because setting the new password may repair the login.
+  const atDatabase = await tryLogin(call, engine, current);
+  if (atDatabase.verdict === "works") throw unusableAliasError(problem);
 }
 
-function notUsable({ failure, message }: RotationError): RotationError {
+function unusableAliasError({ failure, message }: RotationError): RotationError {
   return new RotationError(
     failure === "transport" ? failure : "misconfigured",
     `The current value does not log in at an address in sameServer: ${message}`,
   );
 }
 
-/** Throws `transport` if the server may have either password. The next attempt finds out which. */
-async function isRestored(
+/**
+ * Tries to go back to the old password. Returns true if the old password works, and false if the
+ * rotation must finish with the new one. If the database does not respond, it may have either
+ * password. This function then throws a `transport` error, so that the attempt is repeated.
+ */
+async function tryToRestore(
   call: RotationCall,
   strategy: Strategy,
   pending: string,
   current: Login,
 ): Promise<boolean> {
-  // After a disaster, the current password may be one that was replaced because it leaked.
+  // `isAccountProven` is set after a failover or a restore from backup. Either can bring back a
+  // password that had been replaced because it leaked, so the database must not get it again.
   if (call.isAccountProven === true) return false;
   try {
     await strategy.restore?.(call, pending, current);
     return true;
   } catch (error) {
     if (!(error instanceof RotationError) || error.failure === "transport") throw error;
-    // Some of the user's accounts may have taken the old password.
+    // The restoration may have succeeded in part: a MySQL user has one account for each host.
+    // Set the new password again, so that all accounts have the same one.
     await strategy.set({ ...call, isTargetUntouched: false }, pending);
     await strategy.test(call, pending);
     return false;
   }
 }
 
-/** Returns the error of the first address that still fails when the pauses are used up. */
-function problemAtAddresses(
+/**
+ * Logs in at each alias, and returns the error of the first one that keeps failing. A failed login
+ * is retried after the next of `pausesMs`. Each pause is used once, however many aliases there are.
+ */
+function tryAliases(
   call: CheckCall,
   engine: DatabaseEngine,
   login: Login,
   pausesMs: readonly number[] = [],
 ): Promise<RotationError | undefined> {
-  return withinLimit(call.signal, wait.limitMs, async (signal) => {
-    const left = [...pausesMs];
+  return withinLimit(call.signal, aliasesTimeoutMs, async (signal) => {
+    const pausesLeft = [...pausesMs];
     for (const address of login.sameServer ?? []) {
       for (;;) {
-        const problem = await problemAt(engine, { ...login, ...address }, signal);
+        const problem = await tryAlias(engine, { ...login, ...address }, signal);
         if (problem === undefined) break;
-        if (left.length === 0 || signal.aborted) return problem;
-        await pause(left.shift());
+        if (pausesLeft.length === 0 || signal.aborted) return problem;
+        await pause(pausesLeft.shift());
       }
     }
     return undefined;
   });
 }
 
-async function problemAt(
+async function tryAlias(
   engine: DatabaseEngine,
   login: Login,
   signal: AbortSignal,
@@ -138,6 +167,8 @@ async function problemAt(
     return undefined;
   } catch (error) {
     if (!(error instanceof RotationError)) throw error;
+    // `blocked` means that the alias verified the password and then denied the session, for example
+    // at a connection limit. Only the password matters here, so that counts as a success.
     return error.obstacle === "blocked" ? undefined : error;
   }
 }

@@ -1,0 +1,126 @@
+// Judges the occurrences of a credential that remaining-copies.ts finds, and words the findings.
+//
+// An equal password is not always a copy. If the rotated login is `app` at the host `db`, then
+// postgres://app:PASSWORD@db/shop is a copy and fails the check. The same URL with the host
+// `reports` gets only a warning. A finding names secrets, and never quotes a value.
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import {
+  canonicalHost,
+  engineAt,
+  minDistinctLength,
+  type FolderLogin,
+} from "../environments/api.ts";
+import type { Finding } from "./functions/rotation-function.ts";
+
+export interface CopyFinding extends Finding {
+  /** The name of the secret that has the copy. */
+  readonly copy?: string;
+}
+
+/** The secret whose rotation is being checked. */
+export interface RotatedSecret {
+  readonly secret: SecretRecord;
+  /** The passwords or tokens in the version AWSCURRENT. */
+  readonly current: readonly string[];
+  /** The passwords or tokens in the version AWSPREVIOUS. */
+  readonly previous: readonly string[];
+  /** The database's host. It is empty if the secret is not a database login. */
+  readonly host: string;
+  readonly port: number | undefined;
+  /** The user's name without the suffix `_clone`. It is empty if the secret names no user. */
+  readonly user: string;
+  /** Whether rotations switch between two users, such as `app` and `app_clone`. */
+  readonly alternates: boolean;
+}
+
+/** A secret, or a field of a secret, that contains the credential itself and not a reference. */
+export interface Occurrence {
+  readonly secretName: string;
+  /** Whether the secret has the current credential, as opposed to the previous one. */
+  readonly isCurrent: boolean;
+  /** Whether the secret is in the same folder as the rotated secret. */
+  readonly isInSameFolder: boolean;
+  /** Whether the rotated login's host appears anywhere in the secret's value. */
+  readonly mentionsHost: boolean;
+  /** Whether the rotated login's user appears anywhere in the secret's value. */
+  readonly mentionsUser: boolean;
+}
+
+/** Says whether a login is for the same server and user as the rotated secret. */
+export type AccountMatch = "same" | "other" | "unknown";
+
+export function withoutCloneSuffix(user: string): string {
+  return user.replace(/_clone$/i, "");
+}
+
+export function matchAccount(
+  { endpoints = [], user }: FolderLogin,
+  rotated: RotatedSecret,
+): AccountMatch {
+  if (endpoints.length === 0) return "unknown";
+  const isSameServer = endpoints.some(
+    ({ host, port }) =>
+      canonicalHost(host) === canonicalHost(rotated.host) && mayBeSamePort(port, rotated.port),
+  );
+  // A login with an absent or empty user is assumed to be for the rotated user.
+  const name = user && withoutCloneSuffix(user.value);
+  const isSameUser = !name || name === rotated.user;
+  return isSameServer && isSameUser ? "same" : "other";
+}
+
+/** An omitted port matches the default port of any kind of database, such as 5432 or 3306. */
+function mayBeSamePort(one: number | undefined, other: number | undefined): boolean {
+  if (one === other) return true;
+  const isOneOmitted = !one || !other;
+  return isOneOmitted && engineAt(one ?? other) !== undefined;
+}
+
+/**
+ * Decides whether the occurrence at `location`, such as `job/config#url`, is a copy. `matches`
+ * describes the logins that take their password from there, and is empty if no login does.
+ */
+export function judgeOccurrence(
+  location: string,
+  occurrence: Occurrence,
+  matches: ReadonlySet<AccountMatch>,
+  rotated: RotatedSecret,
+): CopyFinding {
+  const { secretName, isCurrent, isInSameFolder, mentionsHost, mentionsUser } = occurrence;
+  if (matches.has("other") && !matches.has("same")) {
+    // The current password gets a warning, because the other server may be a pooler or a replica.
+    const sentence = `${location} has the same password for another server or user, and will keep it.`;
+    return isCurrent
+      ? { verdict: "untried", copy: secretName, sentence }
+      : { verdict: "works", sentence };
+  }
+  const isCopy = matches.has("same") || isInSameFolder || (mentionsHost && mentionsUser);
+  if (!isCopy) {
+    const sentence = `${location} has the same password, for an unknown server. If it is this one, replace it with ${suggestReferences(rotated)}.`;
+    // A long password rarely matches by chance, so this finding stops a rotation set-up.
+    const isRisk = isCurrent && rotated.current.some(({ length }) => length >= minDistinctLength);
+    return { verdict: "untried", sentence, ...(isRisk && { copy: secretName, risk: secretName }) };
+  }
+  const what = isCurrent
+    ? "a copy of the credential, which stops working after a rotation"
+    : "the credential from before the last rotation";
+  const sentence = `${location} holds ${what}. Replace it with ${suggestReferences(rotated)}.`;
+  return { verdict: "fails", copy: secretName, sentence };
+}
+
+function suggestReferences({ secret: { name }, alternates }: RotatedSecret): string {
+  const user = alternates ? `, and its user with {{holdfast:${name}#username}}` : "";
+  return `a reference, such as {{holdfast:${name}#password}} (in a URL, {{holdfast:${name}#password|url}})${user}`;
+}
+
+export function fixedUserFinding(location: string, { secret }: RotatedSecret): CopyFinding {
+  const secretName = location.replace(/#[^]*/, "");
+  return {
+    verdict: "fails",
+    copy: secretName,
+    sentence: `${location} has a fixed user, but each rotation changes the user too. Replace the user with {{holdfast:${secret.name}#username}}.`,
+  };
+}
+
+export function gapFinding(why: string): CopyFinding {
+  return { verdict: "untried", sentence: `Copies of the credential may be missed: ${why}.` };
+}
