@@ -38,7 +38,7 @@ import { askStandbys, describeTakeover, type Doubt } from "./standbys.ts";
 import type { CopyFinding } from "./copy-findings.ts";
 import { findRemainingCopies } from "./remaining-copies.ts";
 
-export type FunctionAt = (place: FunctionPlace) => RotationFunction;
+type FunctionAt = (place: FunctionPlace) => RotationFunction;
 
 interface CheckFinding extends CopyFinding {
   /** The standby region that may have taken the secret over, if the finding is about one. */
