@@ -202,6 +202,15 @@ describe("the search for copies", () => {
       assert.match(JSON.stringify(await node.call("CheckRotation", request)), /too many variables/);
     });
 
+    it("stops searching once it has more than 20,000 copies in memory", async () => {
+      const copies = JSON.stringify(many("f", 2_001, password));
+
+      // Without a host, the search covers only the folder, which keeps this test fast.
+      const { findings } = await check(many("web", 10, copies), { host: undefined });
+
+      assert.match(JSON.stringify(findings), /the folder is too large/);
+    });
+
     it("finds a password that one environment uses for this server, and one for another", async () => {
       const { verdicts } = await check({
         ...inParts("other", "127.0.0.2", "app"),
