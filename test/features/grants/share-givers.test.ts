@@ -1,6 +1,10 @@
 // Who may make a share, and who may give access to a folder that has one.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import { storedHolderOf } from "../../../src/core/services/authorization/shares.ts";
+import { PlannedRecords } from "../../../src/core/services/change-records.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
+import { addGrant } from "../../../src/features/grants/folders.ts";
 import { arnsIn } from "../../core/services/authorization/search/team-world.ts";
 import { assertRefused, token } from "../../core/services/service-node.ts";
 import { deny } from "../replication/protected-fleet.ts";
@@ -55,6 +59,22 @@ describe("making a share", () => {
     await site.grant(`readers/${source}`, "read", "shop/dev/");
     await denyLee("*", "shop/dev/");
     await share(source);
+  });
+
+  it("is rejected once the readers' top-level folder has 1,000 shares", async () => {
+    await share(source);
+    const table = recordTables.grants;
+    const holder = storedHolderOf("app/dev/");
+    const records = new PlannedRecords(site.node.parts.group.view);
+    const stored = records.get(table, holder.id)?.grants[0];
+    assert.ok(stored);
+    const grants = Array.from({ length: 999 }, () => stored);
+    records.put(table, holder.id, { holder: holder.name, grants });
+    const add = (): void => {
+      addGrant(records, table, holder, stored);
+    };
+    add();
+    assert.throws(add, /1,?000/);
   });
 
   it("warns of a bypassed rule without naming a folder that the caller may not see", async () => {

@@ -61,6 +61,21 @@ describe("the orphans of a prefix", () => {
     await assertRefused(preview("shpo/"), "orphan_not_found");
   });
 
+  it("must not be more than 10,000", async () => {
+    const { view } = america.group;
+    const records = view.records.bind(view);
+    const table = recordTables.orphan.name;
+    const [stored] = await records({ table, prefix: "shop/TOP ", after: undefined, limit: 1 });
+    assert.ok(stored);
+    const many = Array.from({ length: 10_001 }, (_, index) => ({ ...stored, id: `many/${index}` }));
+    view.records = async (range) => {
+      if (range.prefix !== "many/") return records(range);
+      view.records = records;
+      return many;
+    };
+    await assertRefused(preview("many/"), "too_many_orphans");
+  });
+
   it("cannot be selected together with an ID", async () => {
     const { value: id } = await findOrphans(america, "shop/TOP");
     await assertRefused(
@@ -182,6 +197,18 @@ describe("an adoption by prefix", () => {
     const { effect } = await america.service.dispatcher.call("AdoptOrphan", caller, request);
     assert.match(JSON.stringify(effect), /MISSING/);
     assert.ok(caller.subject?.reads?.some(({ arn }) => arn.includes("app/QUOTED")));
+  });
+});
+
+describe("an adoption of large values", () => {
+  it("is rejected if they do not fit into one batch", async () => {
+    regions = await openWithStandby({ "app/.environment": "{}" });
+    // A batch is measured as JSON, in which this character takes six bytes.
+    const secretString = "\u0001".repeat(64_000);
+    for (const name of "ABCDEFG") await regions.create(`app/${name}`, { secretString });
+    await failOverAndBack(regions);
+    const adoption = regions.america.call("AdoptOrphan", { prefixes: ["app/"] });
+    await assertRefused(adoption, "batch_too_large");
   });
 });
 

@@ -189,3 +189,31 @@ describe("the orphan of a lost update", () => {
     assert.match(String(warnings), /replaces a newer value of recreated/);
   });
 });
+
+describe("an orphan that is selected by its ID", () => {
+  before(async () => {
+    regions = await openWithStandby({ locked: "old", leased: "old" });
+    ({ america } = regions);
+    operator = await regions.user("operator", allow("*"));
+    await regions.settle();
+    await putPolicy(regions, "locked", operator, deny("secretsmanager:*"));
+    await save(regions, { locked: "lost", leased: "lost" });
+    await failOverAndBack(regions);
+  });
+
+  it("can be deleted although the policy that it holds denies that", async () => {
+    await america.call("DeleteResourcePolicy", { secretId: "locked" });
+    const { value, settings } = await findOrphans(america, "locked");
+    await assertRefused(america.call("DiscardOrphan", { id: value }, operator), "access_denied");
+    await america.call("DiscardOrphan", { id: settings }, operator);
+  });
+
+  it("is not adopted into a later leased secret of its name", async () => {
+    await purge(regions, "leased");
+    await regions.settle();
+    const login = { engine: "postgres", host: "127.0.0.1", username: "root", password: "root" };
+    const superuser = await regions.create("root", { secretString: JSON.stringify(login) });
+    await america.call("CreateLeasedSecret", { name: "leased", superuser, databaseRole: "app" });
+    await assertRefused(adoptValue("leased", operator), "secret_leased");
+  });
+});

@@ -3,8 +3,16 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { before, describe, it } from "mocha";
+import { epochMs } from "../../../src/base/ids.ts";
+import { without } from "../../../src/base/objects.ts";
+import { definitionTag } from "../../../src/contract/environment-definition.ts";
 import { plainTag } from "../../../src/contract/sensitive.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
+import { decodeSecret, encodeSecret } from "../../../src/core/storage/codecs/row-codec.ts";
+import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
+import { storeOrphans } from "../../../src/features/replication/orphans.ts";
+import type { Orphan } from "../../../src/generated/record-types.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import {
   failOverAndBack,
@@ -263,5 +271,61 @@ describe("adopting a lost deletion", () => {
       events.map(([, fields]) => fields?.["SecretId"]),
       [arn],
     );
+  });
+});
+
+describe("adopting a lost definition", () => {
+  it("restores the definition's tag together with its value", async () => {
+    const secretId = "app/.environment";
+    regions = await openWithStandby({ [secretId]: "{}" });
+    await save(regions, { [secretId]: '{"include":[]}' });
+    await failOverAndBack(regions);
+    await regions.america.call("UntagResource", { secretId, tagKeys: [definitionTag] });
+    await adoptByForce(secretId);
+    assert.deepEqual((await describeSecret(secretId)).tags, [{ key: definitionTag, value: "" }]);
+  });
+});
+
+describe("adopting a name with several settings orphans", () => {
+  const table = recordTables.orphan;
+
+  async function readSettings(name: string) {
+    const { settings: id } = await findOrphans(regions.america, name);
+    const orphan = readRecord(regions.america.group.view, table, `${id} `);
+    assert.ok(orphan?.settings);
+    return { orphan, record: decodeSecret(orphan.settings) };
+  }
+
+  /** Stores the orphan under an ID that sorts after the other IDs of its name. */
+  async function addOrphan(orphan: Orphan): Promise<void> {
+    const { call } = await regions.america.pushParts();
+    const write = { table: table.name, id: `${orphan.name} last`, content: table.encode(orphan) };
+    await storeOrphans(call, [write]);
+  }
+
+  before(async () => {
+    regions = await openWithStandby({ writtenAt: "old", generation: "old", reused: "old" });
+    await save(regions, { writtenAt: "lost", generation: "lost", reused: "lost" });
+    await failOverAndBack(regions);
+  });
+
+  for (const field of ["writtenAt", "generation"] as const) {
+    it(`ignores the settings with the lower ${field}`, async () => {
+      const { orphan, record } = await readSettings(field);
+      const settings = encodeSecret({ ...record, description: "earlier" });
+      await addOrphan({ ...orphan, settings, [field]: orphan[field] - 1 });
+      await adopt(field);
+      assert.equal((await describeSecret(field)).description, undefined);
+    });
+  }
+
+  it("ignores the tombstone of another secret of that name", async () => {
+    const { orphan, record } = await readSettings("reused");
+    const writtenAt = epochMs(orphan.writtenAt + 1);
+    const deletion = { requestedAt: writtenAt, scheduledFor: writtenAt };
+    const settings = encodeSecret({ ...without(record, "placement"), deletion });
+    await addOrphan({ ...orphan, settings, writtenAt });
+    await adopt("reused");
+    assert.equal(await regions.america.value("reused"), "lost");
   });
 });

@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { before, describe, it } from "mocha";
 import { takeoverStatus } from "../../../src/core/services/regions/new-secrets.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
+import { FleetInProcess } from "./fleet-in-process.ts";
 import { failOver, openWithStandby, save } from "./orphan-steps.ts";
 import { changesFor } from "./play-environments.ts";
 import { allow, deny, from, ProtectedFleet, to } from "./protected-fleet.ts";
@@ -37,6 +38,36 @@ describe("a creation that a failover has lost", () => {
       findings.map(({ message }) => message).join(),
       /lost the creation of app\/ROTATED/,
     );
+  });
+});
+
+describe("a third region", () => {
+  it("leaves the decision on a lost creation to the active region", async () => {
+    const fleet = await FleetInProcess.open(from, to, "ap-south-1");
+    const america = fleet.region(from);
+    const europe = fleet.region(to);
+    const asia = fleet.region("ap-south-1");
+    const create = (name: string) => {
+      const changes = changesFor(america, { [name]: "{}" });
+      return america.call("ChangeSecrets", { clientRequestToken: randomUUID(), changes });
+    };
+    for (const standby of [europe, asia]) {
+      await america.call("ShareIdentities", { region: standby.name });
+      await standby.call("FollowIdentities", { region: from });
+      await fleet.settle();
+      await standby.call("SetStandIn", { region: from, enabled: true });
+      await america.call("ProtectRegion", { to: standby.name, standby: true });
+    }
+    await create("app/.environment");
+    await fleet.settle();
+    await create("app/NEW");
+    await europe.call("FailOver", { from });
+    await fleet.settle([europe, asia]);
+
+    await fleet.settle([america, asia]);
+
+    await assertRefused(asia.value("app/NEW"), "secret_not_found");
+    assert.equal(await america.value("app/NEW"), "{}");
   });
 });
 

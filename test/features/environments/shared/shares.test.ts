@@ -9,6 +9,8 @@ import {
   sharesAround,
   withShares,
 } from "../../../../src/features/environments/shared/shares.ts";
+import { addUser } from "../../../core/services/access/known-user.ts";
+import { allow, deny } from "../../replication/protected-fleet.ts";
 import { FleetInProcess } from "../../replication/fleet-in-process.ts";
 import { clientOf } from "../../replication/oracle/clients.ts";
 
@@ -135,5 +137,41 @@ describe("the shares of an environment", () => {
       const messages = await sharesAround(client, "shared/eu/");
       assert.match(String(messages), /readers of app\/prod\/ can also read shared\/eu\//);
     });
+  });
+});
+
+describe("a caller who may not manage a source", () => {
+  const before = { ...emptyDefinition, include: ["shared/"] };
+  let client: HoldfastClient;
+
+  beforeEach(async () => {
+    const fleet = await FleetInProcess.open("us-east-1");
+    const region = fleet.region("us-east-1");
+    for (const holder of [grant.holder, "readers/app/previews/"]) {
+      await region.call("PutGrant", { ...grant, holder });
+    }
+    const statements = [allow("*"), deny("holdfast:PutGrant"), deny("holdfast:DeleteGrant")];
+    const user = await addUser({ parts: region.parts, clock: fleet.clock }, "dana", { statements });
+    client = clientOf(region, user.principal);
+  });
+
+  it("is referred to a manager without a call that would be denied", async () => {
+    const watched = new Proxy(client, {
+      get: (target, method): unknown => {
+        assert.notEqual(method, "putGrant", "PutGrant was called");
+        return Reflect.get(target, method);
+      },
+    });
+    const { rejected } = await planShares(watched, [share]);
+    assert.match(String(rejected[0]?.message), /A manager of shared\/ can share it/);
+  });
+
+  it("learns of an obsolete share, but is not offered to end it", async () => {
+    const obsolete = await obsoleteShares(client, folder, before, undefined);
+    assert.deepEqual(obsolete, [{ ...share, mayEnd: false }]);
+  });
+
+  it("does not learn of an obsolete share of all previews", async () => {
+    assert.deepEqual(await obsoleteShares(client, "app/previews/1/", before, undefined), []);
   });
 });
