@@ -1,72 +1,71 @@
-// A secret's last lost state, as its orphans have it, and the change that brings it back.
-import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
+// Decides what an adoption by prefix does to one secret. This file changes no state.
+//
+// A secret that loses writes leaves one value orphan for each lost version, and one settings orphan
+// with its whole record and its policy. The latest settings orphan is the secret's "lost state".
+// The plan compares that state with the "present" secret, which has the name now:
+//
+//   lost state   present secret         change
+//   exists       none                   create
+//   exists       exists                 update, unless nothing differs
+//   deleted      the same secret        delete, unless it is already deleted
+//   deleted      none, or another one   none
+//
+// The plan also says whether the change would replace later work. For example, a failover loses
+// Dana's new value of `shop/prod/API_KEY`, and Lee writes another one in the region that took over.
+// The plan is an update to Dana's value with `isChangedSince`, so the operator must force it.
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { historyOf } from "../../core/machine/history-records.ts";
-import { currentLabel, type SecretRecord, previousLabel } from "../../core/secrets/secret.ts";
-import { plainTag } from "../../contract/sensitive.ts";
-import { type DocumentMark, homeRegionOf, isSameHomeEpoch } from "../../core/secrets/placement.ts";
-import { definitionTag } from "../../contract/environment-definition.ts";
-import { isExempt } from "./orphans.ts";
-import { tagsOf } from "./undone-settings.ts";
-import { isByNode, type HistoryEntry, labelsBefore } from "../../core/secrets/history-entry.ts";
 import { purgedTable, decodePurged } from "../../core/machine/history.ts";
 import type { QueryView, StateView } from "../../core/machine/state-view.ts";
-import type { Orphan } from "../../generated/record-types.ts";
-import { refuseCall } from "../../contract/errors/errors.ts";
+import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
+import { isByNode, type HistoryEntry, labelsBefore } from "../../core/secrets/history-entry.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
-import { decodeSecret } from "../../core/storage/codecs/row-codec.ts";
+import { type DocumentMark, homeRegionOf, isSameHomeEpoch } from "../../core/secrets/placement.ts";
+import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { recordsOf } from "../../core/services/all-records.ts";
-import type { Change } from "../../core/services/secrets/batch-steps.ts";
-import { standbyStatus } from "../../core/services/regions/new-secrets.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
+import { standbyStatus } from "../../core/services/regions/new-secrets.ts";
+import { decodeSecret } from "../../core/storage/codecs/row-codec.ts";
 import { invalidChange } from "../proposals/api.ts";
-import { unlessEmpty } from "../../base/unless-empty.ts";
+import type { AdoptionPlan, ListedOrphan, LostState, ValueOrphan } from "./adoption-plan.ts";
+import { planWrite } from "./lost-write.ts";
+import { isExempt } from "./orphans.ts";
 
-/** An orphan without its value, which is read only if it is adopted. */
-export type ListedOrphan = Omit<Orphan, "sealedValue"> & { readonly id: string };
-
-export interface LostState {
-  /** The change without its new versions. It is absent if the secret already has this state. */
-  readonly change?: Change;
-  /** The orphans to add as versions, each with the labels that it had last. */
-  readonly versions?: readonly ListedOrphan[];
-  readonly isChangedSince?: boolean;
-  /** The unique IDs of the principals that the lost policy named. */
-  readonly principals?: readonly string[] | undefined;
-  readonly warnings?: readonly string[];
-  /** Why the secret's orphans stay. */
-  readonly obstacle?: string;
-}
-
-interface Lost {
-  readonly kept: SecretRecord;
-  readonly policy: string | undefined;
-}
-
-/** Throws `orphans_of_replica` and `invalid_change`. */
-export async function lostStateOf(
+/** Plans the adoption of a name's orphans. Throws `orphans_of_replica` and `invalid_change`. */
+export async function planAdoption(
   { group: { view }, identity }: ServiceDeps,
   name: string,
   orphans: readonly ListedOrphan[],
-): Promise<LostState> {
-  const secret = ownSecret(view, name, identity.region);
+): Promise<AdoptionPlan> {
+  const present = findWritableSecret(view, name, identity.region);
   if (orphans.every(({ settings }) => settings === undefined)) {
     return { obstacle: "the orphan with its settings was deleted" };
   }
-  const lost = lastLost(orphans, secret);
+  const lost = findLostState(orphans, present);
   if (lost === undefined) return {};
-  const { kept } = lost;
-  if ([kept, secret ?? kept].some(isExempt)) {
+  const { record } = lost;
+  if (isExempt(record) || (present && isExempt(present))) {
     return { obstacle: "it is rotated, leased or managed" };
   }
-  const later = secret && laterChanges(view, secret, kept);
-  const isChangedSince = secret ? later?.length !== 0 : await wasPurged(view, kept);
-  if (kept.deletion) return { ...deletionOf(kept, orphans, secret), isChangedSince };
-  requireOneLoss(kept, orphans);
-  const forked = secret && later && labelsBefore(secret.labels, later);
-  return { ...writeOf(view, { ...lost, orphans, isChangedSince, forked }, secret), isChangedSince };
+
+  const later = present && findLaterChanges(view, present, record);
+  // A present secret that has no past in common with the lost state counts as a later change.
+  const isChangedSince = present
+    ? later === undefined || later.length > 0
+    : await wasPurgedByClient(view, record);
+  if (record.deletion) return { ...planDeletion(lost, record.deletion, present), isChangedSince };
+
+  requireOneLoss(lost);
+  const labelsAtFork =
+    present && later ? labelsBefore(present.labels, later) : new Map<string, string>();
+  return { ...planWrite(view, { lost, present, isChangedSince, labelsAtFork }), isChangedSince };
 }
 
-function ownSecret(view: StateView, name: string, here: string): SecretRecord | undefined {
+/**
+ * Returns the secret that has the name now, if there is one. Throws `orphans_of_replica` if only
+ * another region may write that secret or, if the name is free, create it.
+ */
+function findWritableSecret(view: StateView, name: string, here: string): SecretRecord | undefined {
   const stored = view.secret(name);
   const secret = stored && !isEmptied(stored) ? stored : undefined;
   const region = secret ? homeRegionOf(secret) : standbyStatus(view).standby?.activeRegion;
@@ -74,162 +73,111 @@ function ownSecret(view: StateView, name: string, here: string): SecretRecord | 
   return secret;
 }
 
-/** The state that a second failover lost does not include what the first one lost. */
-function requireOneLoss({ name, versions }: SecretRecord, orphans: readonly ListedOrphan[]): void {
-  const earlier = orphans.find(
-    ({ versionId = "", labels }) => labels.includes(currentLabel) && !versions.has(versionId),
+/**
+ * Reads the lost state from the latest settings orphan. An orphan that records a permanent deletion
+ * counts only if it deleted the present secret, and not some other secret that once had the name.
+ */
+function findLostState(
+  orphans: readonly ListedOrphan[],
+  present: SecretRecord | undefined,
+): LostState | undefined {
+  const values = orphans.filter((each): each is ValueOrphan => each.versionId !== undefined);
+  const oldestFirst = orphans.toSorted(
+    (one, other) => one.writtenAt - other.writtenAt || one.generation - other.generation,
+  );
+  const states = oldestFirst.flatMap(({ settings, policy }) =>
+    settings ? { record: decodeSecret(settings), policy, values } : [],
+  );
+  return states.findLast(({ record }) => !isEmptied(record) || isSameSecret(record, present));
+}
+
+/** `family` identifies a secret in all regions. A later secret of its name gets another one. */
+function isSameSecret({ placement }: SecretRecord, present: SecretRecord | undefined): boolean {
+  return placement !== undefined && placement.family === present?.placement?.family;
+}
+
+/**
+ * Throws `invalid_change` if an earlier failover lost a current value that the lost state lacks.
+ * For example, one failover loses a new password, and the next loses only a new description.
+ * Adopting the second state would delete the orphaned password without restoring it.
+ */
+function requireOneLoss({ record, values }: LostState): void {
+  const earlier = values.find(
+    ({ versionId, labels }) => labels.includes(currentLabel) && !record.versions.has(versionId),
   );
   if (earlier === undefined) return;
   throw invalidChange(
-    name,
+    record.name,
     `It lost changes on two occasions, so nothing was adopted. Adopt or delete the orphan "${earlier.id}" first.`,
   );
 }
 
-function lastLost(orphans: readonly ListedOrphan[], secret?: SecretRecord): Lost | undefined {
-  return (
-    orphans
-      .toSorted(
-        (one, other) => one.writtenAt - other.writtenAt || one.generation - other.generation,
-      )
-      .flatMap(({ settings, policy }) => (settings ? { kept: decodeSecret(settings), policy } : []))
-      // The tombstone of another secret of this name deletes nothing.
-      .findLast(({ kept }) => !isEmptied(kept) || isRelated(kept, secret))
-  );
-}
-
-function isRelated({ placement }: SecretRecord, secret: SecretRecord | undefined): boolean {
-  return placement !== undefined && placement.family === secret?.placement?.family;
-}
-
-/** The changes that the lost state does not include. It is undefined if the two share no past. */
-function laterChanges(
+/**
+ * Returns the changes in the present secret's history that the lost state does not include. Returns
+ * undefined if the two have no common past.
+ */
+function findLaterChanges(
   view: StateView,
-  secret: SecretRecord,
-  kept: SecretRecord,
+  present: SecretRecord,
+  lost: SecretRecord,
 ): readonly HistoryEntry[] | undefined {
-  const [own, lost] = [marksOf(secret), marksOf(kept)];
-  const fork = own
-    .flatMap((one) => {
-      const other = lost.find((each) => isSameHomeEpoch(each, one));
-      return other ? Math.min(one.generation, other.generation) : [];
-    })
-    .at(-1);
-  if (fork === undefined || !isRelated(kept, secret)) return undefined;
-  return historyOf(view, secret).entries.filter(
-    (entry) =>
-      (!isByNode(entry) || entry.labels !== undefined) &&
-      ((entry.generation ?? 0) > fork || entry.at > kept.changedAt),
-  );
+  const forkGeneration = findForkGeneration(present, lost);
+  if (forkGeneration === undefined || !isSameSecret(lost, present)) return undefined;
+  return historyOf(view, present).entries.filter((entry) => {
+    // A change that a node made counts only if it moved a label, as a rotation does.
+    if (isByNode(entry) && entry.labels === undefined) return false;
+    // An entry has no generation if it was written before the secret's first replica.
+    return (entry.generation ?? 0) > forkGeneration || entry.at > lost.changedAt;
+  });
 }
 
-function marksOf({ placement }: SecretRecord): readonly DocumentMark[] {
+/**
+ * Returns the last generation that both states include. A generation counts a secret's changes. If
+ * the old primary had reached generation 9 and its successor had received 7, the result is 7.
+ */
+function findForkGeneration(present: SecretRecord, lost: SecretRecord): number | undefined {
+  const lostMarks = listMarks(lost);
+  for (const mark of listMarks(present).toReversed()) {
+    const lostMark = lostMarks.find((each) => isSameHomeEpoch(each, mark));
+    if (lostMark) return Math.min(mark.generation, lostMark.generation);
+  }
+  return undefined;
+}
+
+/** Lists the secret's primary regions, oldest first, each with its last known generation. */
+function listMarks({ placement }: SecretRecord): readonly DocumentMark[] {
   return placement === undefined ? [] : [...placement.lineage, placement];
 }
 
-/** A node removes a lost creation, so only a client's deletion counts. */
-async function wasPurged(view: QueryView, kept: SecretRecord): Promise<boolean> {
-  for await (const record of recordsOf(view, purgedTable, `${kept.name} `)) {
+/**
+ * Tests whether a client has permanently deleted the lost secret, or a later one of its name. A
+ * node's deletion does not count, because a node removes every secret whose creation was lost.
+ */
+async function wasPurgedByClient(view: QueryView, lost: SecretRecord): Promise<boolean> {
+  for await (const record of recordsOf(view, purgedTable, `${lost.name} `)) {
     const purged = decodePurged(record);
-    const isLater = purged.arn === kept.arn || purged.deletedAt > kept.createdAt;
+    const isLater = purged.arn === lost.arn || purged.deletedAt > lost.createdAt;
     if (isLater && !isByNode(purged)) return true;
   }
   return false;
 }
 
-/** A permanent deletion gets the default recovery window. */
-function deletionOf(
-  kept: SecretRecord,
-  orphans: readonly ListedOrphan[],
-  secret: SecretRecord | undefined,
-): LostState {
-  const { name, deletion: { requestedAt, scheduledFor } = { requestedAt: 0, scheduledFor: 0 } } =
-    kept;
-  const dropped = orphans.some(({ versionId }) => versionId !== undefined) && {
-    warnings: [
+function planDeletion(
+  { record, values }: LostState,
+  { requestedAt, scheduledFor }: NonNullable<SecretRecord["deletion"]>,
+  present: SecretRecord | undefined,
+): AdoptionPlan {
+  const { name } = record;
+  const warnings: string[] = [];
+  if (values.length > 0) {
+    warnings.push(
       `${name} was deleted after its lost values were written, so the adoption deletes them permanently.`,
-    ],
-  };
-  if (!isRelated(kept, secret) || secret?.deletion !== undefined) return { ...dropped };
-  const recoveryWindowInDays = Math.round((scheduledFor - requestedAt) / dayMs) || undefined;
-  return { change: { name, action: "delete", recoveryWindowInDays }, ...dropped };
-}
-
-interface Write extends Lost {
-  readonly orphans: readonly ListedOrphan[];
-  readonly isChangedSince: boolean;
-  /** The labels in the last state that both regions had. */
-  readonly forked: ReadonlyMap<string, string> | undefined;
-}
-
-function writeOf(view: StateView, lost: Write, secret: SecretRecord | undefined): LostState {
-  const { name, policyPrincipals: principals } = lost.kept;
-  const { versions, labels, lacksValue } = valuesOf(lost, secret);
-  if (lacksValue) return { obstacle: "its last value no longer exists" };
-  const { warning, ...settings } = settingsOf(view, lost, secret);
-  const fields = { ...settings, labels: unlessEmpty(labels), restore: secret?.deletion && true };
-  const isSame = versions.length === 0 && Object.values(fields).every((each) => each === undefined);
-  const change = { name, action: secret ? "update" : "create", ...fields } as const;
-  const dropped = lost.orphans.filter(
-    ({ id, versionId }) => versionId !== undefined && versions.every((each) => each.id !== id),
-  );
-  const loss = `The adoption permanently deletes earlier lost values of ${name}: ${dropped.length}. To keep one, first adopt it by its ID with a label.`;
-  return {
-    ...(!(secret && isSame) && { change, versions, principals }),
-    warnings: [warning ?? [], dropped.length > 0 ? loss : []].flat(),
-  };
-}
-
-/** Moves the labels that a lost write moved. AWSPREVIOUS goes to the value that is replaced. */
-function valuesOf({ kept, orphans, forked = new Map() }: Write, secret: SecretRecord | undefined) {
-  const wanted = [...kept.labels].filter(
-    ([label, id]) => label !== previousLabel && forked.get(label) !== id,
-  );
-  const versions = new Map<string, ListedOrphan>();
-  const labels: { label: string; versionId?: string }[] = [...forked.keys()]
-    .filter(
-      (label) => label !== previousLabel && !kept.labels.has(label) && secret?.labels.has(label),
-    )
-    .map((label) => ({ label }));
-  let lacksValue = false;
-  for (const [label, versionId] of wanted) {
-    const orphan = orphans.find((each) => each.arn === kept.arn && each.versionId === versionId);
-    const earlier = versions.get(versionId)?.labels ?? [];
-    if (orphan) versions.set(versionId, { ...orphan, labels: [...earlier, label] });
-    else if (!secret?.versions.has(versionId)) lacksValue ||= label === currentLabel;
-    else if (secret.labels.get(label) !== versionId) labels.push({ label, versionId });
+    );
   }
-  return { versions: [...versions.values()], labels, lacksValue };
-}
-
-/**
- * A later change may have taken access away, so a secret that has changed since keeps its settings.
- * Only the tags that say what kind of value it has follow the value.
- */
-function settingsOf(
-  view: StateView,
-  { kept, policy, isChangedSince }: Write,
-  secret: SecretRecord | undefined,
-): Partial<Change> & { readonly warning?: string } {
-  const differing = (lost = "", own = ""): string | undefined => (lost === own ? undefined : lost);
-  const texts = {
-    description: differing(kept.description, secret?.description),
-    type: differing(kept.type, secret?.type),
-    kmsKeyId: differing(kept.kmsKeyId, secret?.kmsKeyId),
-    resourcePolicy: differing(policy, secret && view.resourcePolicy(secret.name)),
-  };
-  const [lost, own] = [tagsOf(kept), tagsOf(secret ?? {})];
-  const keys = [...new Set([...lost.keys(), ...own.keys()])].filter(
-    (key) => lost.get(key) !== own.get(key),
-  );
-  const retagged = (chosen: readonly string[]): Partial<Change> => ({
-    tags: unlessEmpty((kept.tags ?? []).filter(({ key }) => chosen.includes(key))),
-    removeTagKeys: unlessEmpty(chosen.filter((key) => !lost.has(key))),
-  });
-  if (!isChangedSince || secret === undefined) return { ...texts, ...retagged(keys) };
-  const ofValue = keys.filter((key) => key === plainTag || key === definitionTag);
-  const isSame =
-    ofValue.length === keys.length && Object.values(texts).every((each) => each === undefined);
-  const warning = `${kept.name} has changed since, so it keeps its present key, tags, policy and description. The lost ones differ.`;
-  return { ...retagged(ofValue), ...(!isSame && { warning }) };
+  if (!isSameSecret(record, present) || present?.deletion !== undefined) return { warnings };
+  // A permanent deletion had a recovery window of 0 days. The adoption uses the default window
+  // instead, so that the operator can undo the deletion.
+  const lostWindowInDays = Math.round((scheduledFor - requestedAt) / dayMs);
+  const recoveryWindowInDays = lostWindowInDays === 0 ? undefined : lostWindowInDays;
+  return { change: { name, action: "delete", recoveryWindowInDays }, warnings };
 }

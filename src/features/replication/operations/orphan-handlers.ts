@@ -1,5 +1,10 @@
-// The operations on orphans, the unreplicated writes retained after a failover: list, read, adopt
-// and discard. None of them happens automatically.
+// Lists, reads, adopts and discards orphans, the unreplicated writes that a region retains after a
+// failover. Only an operator's call adopts or discards an orphan.
+//
+// A request to adopt or discard names either one orphan by its ID, or many by prefix. This file
+// handles IDs, and passes prefixes on to orphan-batch.ts and orphan-folders.ts. An adoption by ID
+// restores only a value. It removes the orphan after the value is stored, so a failure in between
+// loses nothing.
 import { arnSuffix } from "../../../base/arn.ts";
 import { textOf } from "../../../base/bytes.ts";
 import { epochMs, type ClusterId } from "../../../base/ids.ts";
@@ -36,7 +41,8 @@ import type { LoginChecks } from "../../rotation/api.ts";
 import { adoptionWarnings } from "../undone-settings.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { decryptOrphan, kindOf, needOrphan } from "./read-orphan.ts";
-import { groupOfOrphan, discardFolders, adoptFolders } from "./orphan-folders.ts";
+import { adoptFolders } from "./orphan-batch.ts";
+import { groupOfOrphan, discardFolders } from "./orphan-folders.ts";
 
 export interface AdoptionDeps {
   readonly service: { readonly clusterId: ClusterId };
@@ -48,6 +54,7 @@ const { orphan: table } = recordTables;
 const pageSize = 100;
 const maxCounted = 1_000;
 
+/** Counts the region's orphans, but stops at `maxCounted`. */
 export async function countOrphans(view: QueryView): Promise<number> {
   const range = { table: table.name, prefix: "", after: undefined, limit: maxCounted };
   return (await view.records(range)).length;
@@ -57,32 +64,33 @@ const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after })
   const range = { table: table.name, prefix, after, limit: pageSize };
   const found = await call.deps.group.view.records(range);
   return {
-    orphans: found.map(({ id, content }) => {
-      const orphan = table.decode(content);
-      const { name, versionId, home: writtenIn, writtenAt: at, labels } = orphan;
-      const { personName, person, principal } = authorOf(call, orphan.writtenBy ?? "");
-      const writtenBy = personName ?? person ?? principal;
-      return {
-        id: id.trimEnd(),
-        name,
-        versionId,
-        writtenIn,
-        writtenAt: epochMs(at),
-        writtenBy,
-        labels,
-        group: groupOfOrphan(call, name),
-      };
-    }),
+    orphans: found.map(({ id, content }) => describeOrphan(call, id, table.decode(content))),
     next: found.length < pageSize ? undefined : found.at(-1)?.id,
   };
 };
+
+function describeOrphan(call: OperationCall, storedId: string, orphan: Orphan) {
+  const { name, versionId, labels } = orphan;
+  // The empty string stands for an unknown author. Orphans before feature level 16 record none.
+  const { personName, person, principal } = authorOf(call, orphan.writtenBy ?? "");
+  return {
+    id: storedId.trimEnd(),
+    name,
+    versionId,
+    writtenIn: orphan.home,
+    writtenAt: epochMs(orphan.writtenAt),
+    writtenBy: personName ?? person ?? principal,
+    labels,
+    group: groupOfOrphan(call, name),
+  };
+}
 
 const getOrphan: Handler<"GetOrphan"> = async (call, { id }) => {
   const orphan = needOrphan(call, id);
   const { name, versionId, binary } = orphan;
 
   if (orphan.settings !== undefined) {
-    return { name, ...settingsOf(orphan, orphan.settings) };
+    return { name, ...describeSettings(orphan, orphan.settings) };
   }
   using value = decryptOrphan(call, orphan);
   const bytes = value.reveal();
@@ -90,7 +98,7 @@ const getOrphan: Handler<"GetOrphan"> = async (call, { id }) => {
   return { name, versionId, ...field };
 };
 
-function settingsOf(
+function describeSettings(
   { policy }: Orphan,
   row: Uint8Array,
 ): Omit<ResponseOf<"GetOrphan">, "name" | "versionId"> {
@@ -109,7 +117,8 @@ function settingsOf(
  */
 function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
   return async (call, request) => {
-    const [id, { label, dryRun }] = [chosenId(request), request];
+    const { label, dryRun } = request;
+    const id = parseSelection(request);
     if (id === undefined) return adoptFolders(call, request);
     const orphan = needOrphan(call, id);
     const secret = call.deps.group.view.secret(orphan.name);
@@ -120,10 +129,12 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
     const isFree = orphan.versionId !== undefined && !secret.versions.has(orphan.versionId);
     const versionId = isFree ? orphan.versionId : call.deps.entropy.uuid();
     using plaintext = decryptOrphan(call, orphan);
+    // A rotated secret must not get a password that no longer works. A value that is not UTF-8
+    // cannot be a login, and is checked as the empty string.
     await deps.requireLogin?.(secret, textOf(plaintext.reveal()) ?? "", label);
     const warnings = await adoptionWarnings(call.deps.group.view, name);
-    const { createdAt = 0 } = secret.versions.get(secret.labels.get(currentLabel) ?? "") ?? {};
-    if (createdAt > orphan.writtenAt && (label ?? currentLabel) === currentLabel) {
+    const becomesCurrent = label === undefined || label === currentLabel;
+    if (becomesCurrent && hasNewerValue(secret, orphan)) {
       warnings.push(`This replaces a newer value of ${name}.`);
     }
     if (dryRun === true) return { name, versionId, warnings };
@@ -134,6 +145,12 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
     await discard(call, id);
     return { name, versionId, warnings };
   };
+}
+
+function hasNewerValue({ labels, versions }: SecretRecord, orphan: Orphan): boolean {
+  const currentId = labels.get(currentLabel);
+  const current = currentId === undefined ? undefined : versions.get(currentId);
+  return current !== undefined && current.createdAt > orphan.writtenAt;
 }
 
 interface Adopted {
@@ -165,7 +182,10 @@ async function adoptHere(
   });
 }
 
-/** Throws `region_unreachable` and `orphan_not_adopted`, and what `sealFor` throws. */
+/**
+ * Sends the value to the secret's primary region, because this region has only a replica. Throws
+ * `region_unreachable`, `orphan_not_adopted`, and the errors of `sealFor`.
+ */
 async function adoptInPrimary(
   { service: { clusterId }, wire }: AdoptionDeps,
   call: OperationCall,
@@ -174,11 +194,11 @@ async function adoptInPrimary(
   const { name, arn, placement } = secret;
   const region = homeRegionOf(secret);
   const primary = requireKnown(call, region);
-  // The secret's key must be usable, as for any write.
+  // Encrypt the value only to check that the secret's key is usable, as any write requires.
   sealFor(call, { ...secret, versionId }, value);
   const keys = await ownLinkKeys(call, call.keyring);
-  const leaving = { SecretId: arn, region, versionIds: [versionId] };
-  await call.deps.trail.recordFirst("ReplicationStarted", [leaving]);
+  const auditFields = { SecretId: arn, region, versionIds: [versionId] };
+  await call.deps.trail.recordFirst("ReplicationStarted", [auditFields]);
   const kind =
     internal.ValueKind[value.kind === "string" ? "VALUE_KIND_STRING" : "VALUE_KIND_BINARY"];
   const [response] = await reached(() =>
@@ -200,7 +220,7 @@ async function adoptInPrimary(
 }
 
 const discardOrphan: Handler<"DiscardOrphan"> = async (call, request) => {
-  const id = chosenId(request);
+  const id = parseSelection(request);
   if (id === undefined) return discardFolders(call, request);
   needOrphan(call, id);
   if (request.dryRun !== true) await discard(call, id);
@@ -224,9 +244,17 @@ function discard(call: OperationCall, id: string): Promise<void> {
   });
 }
 
-/** Returns undefined for a request with prefixes. Throws `orphans_ambiguous`. */
-function chosenId({ id, label, prefixes = [] }: RequestOf<"AdoptOrphan">): string | undefined {
-  const isClear = prefixes.length === 0 ? id !== undefined : (id ?? label) === undefined;
-  if (!isClear) throw refuseCall("orphans_ambiguous", {});
+/**
+ * Returns the ID that the request names, or undefined if it selects orphans by prefix. Throws
+ * `orphans_ambiguous` if it does both or neither, or if it combines a label with prefixes.
+ */
+function parseSelection({
+  id,
+  label,
+  prefixes = [],
+}: RequestOf<"AdoptOrphan">): string | undefined {
+  const isById = prefixes.length === 0 && id !== undefined;
+  const isByPrefix = prefixes.length > 0 && id === undefined && label === undefined;
+  if (!isById && !isByPrefix) throw refuseCall("orphans_ambiguous", {});
   return id;
 }

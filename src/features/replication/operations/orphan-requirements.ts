@@ -1,6 +1,11 @@
-// The permissions for operations on an orphan (an unreplicated write, retained after failover). Its
-// value is protected by its secret's current tags and policy, and also by the retained ones,
-// because the failover may have lost a Deny together with the value.
+// Defines who may read, adopt or discard an orphan, which is an unreplicated write that was
+// retained after a failover. A caller who is denied a secret is also denied its orphans.
+//
+// A failover can lose a Deny together with the value that it protects. For example, Dana denies Lee
+// access to `shop/prod/db` and then changes the password, and both writes are lost. The present
+// policy still allows Lee, but he must not see the orphaned password. So an action is authorized
+// twice: under the secret's present tags and policy, and under the "retained" tags and policy,
+// which are stored in the secret's settings orphan.
 import { storedSecretArn } from "../../../base/arn.ts";
 import type { OperationName } from "../../../contract/operations.ts";
 import { keyRefOf } from "../../../core/crypto/sealed-blob.ts";
@@ -27,12 +32,19 @@ import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
 
 const { orphan: table } = recordTables;
 
-/** An ID is stored with seven words. The last is empty for settings, and is not shown. */
+/**
+ * Converts an ID that a client sends to its stored form, which has seven parts separated by spaces.
+ * The last part is the version ID. A settings orphan has none, so its stored ID ends in a space,
+ * which ListOrphans trims.
+ */
 export function storedOrphanId(id: string): string {
   return id.split(" ").length === 6 ? `${id} ` : id;
 }
 
-/** Requires another operation's action on the orphan's secret: current, then as retained. */
+/**
+ * Returns the permissions for another operation on the orphan's secret. If there are two, the first
+ * is checked under the present settings, and the second under the retained settings.
+ */
 type OnSecret = (operation: OperationName, context?: Scope["context"]) => readonly Permission[];
 
 /** Requires the operation's action on `*` and on the secret, then whatever `further` yields. */
@@ -40,16 +52,17 @@ function onOrphan(
   further: (scope: Scope, orphan: Orphan, onSecret: OnSecret) => Iterable<Permission>,
 ): Requirements<"DiscardOrphan", Promise<Iterable<Requirement>>> {
   return async (scope, { id, prefixes = [] }) => {
-    // The handler requires the rest for each orphan that it finds.
+    // For a request with prefixes, the handler authorizes each orphan that it selects.
     if (id === undefined && prefixes.length > 0) {
       return [own(scope), own({ operation: "ListOrphans", context: {} })];
     }
     const orphan = id === undefined ? undefined : scope.records.get(table, storedOrphanId(id));
     if (orphan === undefined) return [own(scope)];
-    const all = await secretsOfOrphan(scope.deps.group.view, orphan);
-    // Retained settings must not keep everyone from discarding them.
-    const isRemoved = scope.operation === "DiscardOrphan" && orphan.settings !== undefined;
-    const resources = isRemoved ? all.slice(0, 1) : all;
+    const all = await findResources(scope.deps.group.view, orphan);
+    // A retained policy that denies everyone could never be discarded if it applied to its own
+    // removal. So while the secret exists, only its present settings decide that request.
+    const discardsSettings = scope.operation === "DiscardOrphan" && orphan.settings !== undefined;
+    const resources = discardsSettings ? all.slice(0, 1) : all;
     return (function* () {
       yield own(scope);
       for (const resource of resources) yield own(scope, resource);
@@ -67,80 +80,100 @@ function toDecryptOrphan(
   return toDecrypt(scope, sealedDataKey && keyRefOf(sealedDataKey), { arn, versionId });
 }
 
-export const orphanRequirements = {
-  GetOrphan: onOrphan(function* (scope, orphan, onSecret) {
-    yield* onSecret("GetSecretValue", { versionId: orphan.versionId });
-    if (orphan.settings === undefined) yield* toDecryptOrphan(scope, orphan);
-    else yield* onSecret("DescribeSecret");
-    if (orphan.settings !== undefined && orphan.policy !== undefined) {
-      yield* onSecret("GetResourcePolicy");
-    }
-  }),
-  AdoptOrphan: onOrphan(function* (scope, orphan, onSecret) {
-    yield* onSecret("PutSecretValue");
-    const secret = scope.deps.group.view.secret(orphan.name);
-    const reading = onSecret("GetSecretValue", { versionId: orphan.versionId });
-    if (secret === undefined || isEmptied(secret)) {
-      // The value moves to a new ARN, which a Deny on the former one does not match.
-      yield* [...reading, ...toDecryptOrphan(scope, orphan)];
-      return;
-    }
-    // A caller that could read the value after adoption must also pass the retained settings.
-    if (isMet(scope, reading.slice(0, 1))) yield* reading.slice(1);
-    // Only another secret's orphan needs more. A managed secret's own orphan is a value that its
-    // service wrote, so an operator may restore it.
-    if (secret.arn !== orphan.arn) {
-      // The value moves to a different secret, whose readers gain access to it.
-      yield* reading;
-      const target = { named: secret.name, arn: secret.arn, secret };
-      yield own({ operation: "PutSecretValue", context: {} }, target);
-      requireOwner(scope, secret);
-      requireStoredValue(secret);
-    }
-    // Writing through a replica requires the permission to make this region the primary.
-    if (isReplica(secret)) yield own({ operation: "FailOver", context: {} });
+function* toGet(scope: Scope, orphan: Orphan, onSecret: OnSecret): Iterable<Permission> {
+  yield* onSecret("GetSecretValue", { versionId: orphan.versionId });
+  if (orphan.settings === undefined) {
     yield* toDecryptOrphan(scope, orphan);
-    yield* toEncrypt(scope, secret.kmsKeyId, { ...orphan, arn: secret.arn });
-  }),
-  // Retained settings protect the orphaned values, so discarding them removes that protection.
-  DiscardOrphan: onOrphan((_scope, { settings }, onSecret) =>
-    settings === undefined
-      ? onSecret("PutSecretValue")
-      : [...onSecret("DeleteResourcePolicy"), ...onSecret("UntagResource")],
-  ),
+    return;
+  }
+  yield* onSecret("DescribeSecret");
+  if (orphan.policy !== undefined) yield* onSecret("GetResourcePolicy");
+}
+
+function* toAdopt(scope: Scope, orphan: Orphan, onSecret: OnSecret): Iterable<Permission> {
+  yield* onSecret("PutSecretValue");
+  const secret = scope.deps.group.view.secret(orphan.name);
+  const reading = onSecret("GetSecretValue", { versionId: orphan.versionId });
+  if (secret === undefined || isEmptied(secret)) {
+    // The adoption creates a secret with a new ARN, which a Deny on the former ARN does not match.
+    // The caller must therefore be allowed to read the value where it is now.
+    yield* [...reading, ...toDecryptOrphan(scope, orphan)];
+    return;
+  }
+
+  // A caller who may read the present secret will see the adopted value, so the retained settings
+  // must allow that caller to read too. A caller who may only write learns nothing.
+  const readingPresent = reading.slice(0, 1);
+  const readingRetained = reading.slice(1);
+  if (isMet(scope, readingPresent)) yield* readingRetained;
+
+  if (secret.arn !== orphan.arn) {
+    // Another secret has the name now, and its readers will gain access to the value. The caller
+    // needs the same permissions as for copying the value manually.
+    yield* reading;
+    const target = { named: secret.name, arn: secret.arn, secret };
+    yield own({ operation: "PutSecretValue", context: {} }, target);
+    // Only the managing service may put a foreign value into a managed secret. The secret's own
+    // orphans need no such check, because that service wrote them.
+    requireOwner(scope, secret);
+    requireStoredValue(secret);
+  }
+  // Writing through a replica requires the permission to make this region the primary.
+  if (isReplica(secret)) yield own({ operation: "FailOver", context: {} });
+  yield* toDecryptOrphan(scope, orphan);
+  yield* toEncrypt(scope, secret.kmsKeyId, { ...orphan, arn: secret.arn });
+}
+
+function toDiscard(_scope: Scope, orphan: Orphan, onSecret: OnSecret): Iterable<Permission> {
+  if (orphan.settings === undefined) return onSecret("PutSecretValue");
+  // Discarding a settings orphan removes the policy and tags that protect the orphaned values.
+  return [...onSecret("DeleteResourcePolicy"), ...onSecret("UntagResource")];
+}
+
+export const orphanRequirements = {
+  GetOrphan: onOrphan(toGet),
+  AdoptOrphan: onOrphan(toAdopt),
+  DiscardOrphan: onOrphan(toDiscard),
 };
 
-/** The resources to authorize: the current secret, and the secret with its retained settings. */
-async function secretsOfOrphan(
+/**
+ * Returns the resources to authorize: first the orphan's secret as it is now, and then that secret
+ * with its retained settings. Either may be missing. If both are, the result is the bare ARN.
+ */
+async function findResources(
   view: QueryView,
   { name, arn }: Pick<Orphan, "name" | "arn">,
 ): Promise<readonly Resource[]> {
-  const resource = { named: name, arn: storedSecretArn(arn) };
-  const { settings, policy } = (await lastSettings(view, { name, arn })) ?? {};
-  const secret = view.secret(name);
-  const kept = settings && decodeSecret(settings);
-  const retained = kept === undefined ? [] : [{ ...resource, secret: kept, keptPolicy: policy }];
-  if (secret?.arn === resource.arn && !wasOverwritten(kept, secret)) {
-    return [{ ...resource, secret }, ...retained];
+  const bare = { named: name, arn: storedSecretArn(arn) };
+  const { settings, policy } = (await findLastSettings(view, { name, arn })) ?? {};
+  const present = view.secret(name);
+  const retained = settings && decodeSecret(settings);
+  const resources: Resource[] = [];
+  if (present?.arn === bare.arn && !wasOverwritten(retained, present)) {
+    resources.push({ ...bare, secret: present });
   }
-  return retained.length === 0 ? [resource] : retained;
+  if (retained !== undefined) resources.push({ ...bare, secret: retained, keptPolicy: policy });
+  return resources.length === 0 ? [bare] : resources;
 }
 
-/** Whether another secret's replica has overwritten a promoted replica. Both have the same ARN. */
-function wasOverwritten(kept: SecretRecord | undefined, { placement }: SecretRecord): boolean {
-  const before = kept?.placement;
+/**
+ * Tests whether the present secret is a different one, although it has the same ARN. This happens
+ * if a replica is promoted to a standalone secret, and a new replica later overwrites it.
+ */
+function wasOverwritten(retained: SecretRecord | undefined, { placement }: SecretRecord): boolean {
+  const before = retained?.placement;
   return before?.copies.length === 0 && before.family !== placement?.family;
 }
 
-/** The most recently retained settings of a secret. */
-async function lastSettings(
+/** Returns the settings orphan that was retained last for the secret with this ARN. */
+async function findLastSettings(
   view: QueryView,
   { name, arn }: Pick<Orphan, "name" | "arn">,
 ): Promise<Orphan | undefined> {
   let last: Orphan | undefined;
   for await (const [orphan] of contentsOf(view, table, `${name} `)) {
-    const isMeant = orphan.settings !== undefined && orphan.arn === arn;
-    if (isMeant && orphan.keptAt >= (last?.keptAt ?? 0)) last = orphan;
+    if (orphan.settings === undefined || orphan.arn !== arn) continue;
+    if (last === undefined || orphan.keptAt >= last.keptAt) last = orphan;
   }
   return last;
 }

@@ -1,4 +1,5 @@
-// Reads and decrypts one orphan for a caller who has been authorized.
+// Reads and decrypts one orphan (an unreplicated write that was retained after a failover). These
+// functions assume that orphan-requirements.ts has authorized the call.
 import { keyRefOf } from "../../../core/crypto/sealed-blob.ts";
 import { storedOrphanId } from "./orphan-requirements.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
@@ -10,7 +11,7 @@ import { Plaintext } from "../../../base/plaintext.ts";
 import type { Orphan } from "../../../generated/record-types.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 
-/** Throws `orphan_not_found`. */
+/** Returns the orphan with this ID, or throws `orphan_not_found`. */
 export function needOrphan({ deps }: OperationCall, id: string): Orphan {
   const orphan = readRecord(deps.group.view, recordTables.orphan, storedOrphanId(id));
   if (orphan === undefined) throw refuseCall("orphan_not_found", {});
@@ -22,15 +23,15 @@ export function kindOf({ binary }: Orphan): "binary" | "string" {
 }
 
 /**
- * Throws `orphan_without_value` for a settings orphan or a version without a value, and
- * `kms_access_denied` or `decryption_failed` if its key may not be used.
+ * Returns the orphan's value, which the caller must wipe. Throws `orphan_without_value` if the
+ * orphan holds none, and `kms_access_denied` or `decryption_failed` if its key cannot be used.
  */
 export function decryptOrphan(call: OperationCall, orphan: Orphan): Plaintext {
   const { arn, versionId, sealedValue, sealedDataKey } = orphan;
   if (versionId === undefined || sealedValue === undefined || sealedDataKey === undefined) {
     throw refuseCall("orphan_without_value", {});
   }
-  const home = { arn: storedSecretArn(arn), versionId, kind: kindOf(orphan) };
-  const under = openingMaterial(call, keyRefOf(sealedDataKey));
-  return call.keyring.openValue(home, { sealedValue, sealedDataKey }, under);
+  const context = { arn: storedSecretArn(arn), versionId, kind: kindOf(orphan) };
+  const keyMaterial = openingMaterial(call, keyRefOf(sealedDataKey));
+  return call.keyring.openValue(context, { sealedValue, sealedDataKey }, keyMaterial);
 }

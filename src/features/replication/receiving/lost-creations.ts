@@ -1,5 +1,17 @@
-// An environment changes as a whole. A failover loses its unreplicated updates, so a creation or a
-// deletion that was lost with them must not arrive alone when their region returns.
+// Keeps a secret whose creation a failover has lost from joining an environment later.
+//
+// For example, one batch in us-east-1 updates `shop/prod/DB_HOST` and creates `shop/prod/DB_PORT`.
+// Then eu-west-1 takes over without having received that batch. When us-east-1 returns, its update
+// is overwritten and retained as an orphan. DB_PORT conflicts with nothing, so it would replicate,
+// and the environment would have the new port with the old host. The receiver therefore rejects
+// DB_PORT. The sender retains it as an orphan too, and an operator can adopt both together.
+//
+// The receiver treats the creation of a secret as lost if all of these hold:
+// 1. The secret is new here, and its sender is no longer the active region.
+// 2. A standby rule matches the secret. Only the active region may create such a secret, so the
+//    sender created it before it learned that another region had taken over.
+// 3. The secret affects an environment that was taken from the sender by a failover. A planned
+//    switchover loses no updates, so after one the secret may arrive late.
 import type { RecordWrite } from "../../../core/machine/change-records.ts";
 import type { StateView, QueryView } from "../../../core/machine/state-view.ts";
 import {
@@ -21,63 +33,79 @@ import { definitionsReached } from "../../environments/api.ts";
 /** A failover takes over all secrets of a folder, so the first few show whether there was one. */
 const maxExamined = 20;
 
+/**
+ * The receiver treats a lost creation in one of three ways:
+ * - `orphan`: The active region rejects the secret, and the sender turns it into orphans.
+ * - `defer`: A region that is not active rejects the secret, and leaves the decision to the active
+ *   region. The sender keeps the secret meanwhile.
+ * - `exempt`: The sender cannot turn the secret into orphans, for example because it is rotated.
+ *   The active region accepts it, and `holdfast doctor` reports it.
+ */
 export type LostCreation = "defer" | "orphan" | "exempt";
 
-/**
- * Returns undefined unless a failover lost the creation of the item's secret. Under a standby rule
- * only the active region creates secrets, so the sender created it before it knew of a move. The
- * lineage of a definition shows whether that move was a failover. If the definition was lost too,
- * the lineage of the environment's other secrets shows it. An environment of which this region has
- * no secret at all has lost no update, and arrives whole.
- */
+/** Decides how to treat a received secret. Returns undefined if it is to be received as usual. */
 export async function lostCreation(
   { view, region, from }: Pick<Receiver, "region" | "from"> & { readonly view: QueryView },
   { name, document }: Fields<"ParcelItem">,
 ): Promise<LostCreation | undefined> {
   const active = activeRegion(view) ?? from;
   if (!document || active === from || view.secret(textOr(name)) !== undefined) return undefined;
+
   const { secret, placement } = incomingDocument(document);
   const origin = placement.protection?.origin ?? from;
   const rules = origin === region ? rulesFor(view, from) : rulesFrom(view, origin);
   if (placement.home !== from || !isMatched(standbyRules(rules), secret)) return undefined;
+
+  // An environment's definition shows how the environment left the sender. If the definition was
+  // lost too, the sender lists the environment's folders and sources, and their secrets show it.
+  // If this region has none of those secrets, no update was lost, and the environment may arrive.
   const definitions = await definitionsReached(view, [secret.name]);
-  const wasTaken = (each: SecretRecord): boolean => wasTakenFrom(from, each, document);
+  const wasTaken = (each: SecretRecord): boolean => wasTakenByFailover(from, each, document);
   const parts = document.lostEnvironmentParts ?? [];
-  if (!definitions.some(wasTaken) && !(await hasSecretIn(view, parts, wasTaken))) return undefined;
-  if (document.mayBeOrphaned === true) return active === region ? "orphan" : "defer";
-  return active === region ? "exempt" : undefined;
+  const isLost = definitions.some(wasTaken) || (await hasSecretIn(view, parts, wasTaken));
+  if (!isLost) return undefined;
+
+  const isActiveHere = active === region;
+  if (document.mayBeOrphaned === true) return isActiveHere ? "orphan" : "defer";
+  return isActiveHere ? "exempt" : undefined;
 }
 
-/** Each part is a folder or the name of one secret. */
+/** Tests whether one of the parts has a matching secret. A part is a folder or a secret's name. */
 async function hasSecretIn(
   view: QueryView,
   parts: readonly string[],
-  isMeant: (secret: SecretRecord) => boolean,
+  matches: (secret: SecretRecord) => boolean,
 ): Promise<boolean> {
   const range = { index: "name", direction: "ascending", after: undefined } as const;
   for (const part of parts) {
     const entries = part.endsWith("/")
       ? await view.indexed({ ...range, prefix: part, limit: maxExamined })
       : [{ name: part }];
-    if (entries.flatMap(({ name }) => view.secret(name, "once") ?? []).some(isMeant)) return true;
+    const secrets = entries.flatMap(({ name }) => view.secret(name, "once") ?? []);
+    if (secrets.some(matches)) return true;
   }
   return false;
 }
 
-function wasTakenFrom(
+/** Tests whether the region `from` last ceased to be the secret's primary through a failover. */
+function wasTakenByFailover(
   from: string,
   { placement }: SecretRecord,
   { hasSwitchedOver }: Fields<"RegionDocument">,
 ): boolean {
   const marks = placement === undefined ? [] : [...placement.lineage, placement];
   const last = marks.findLastIndex(({ home }) => home === from);
-  const [own, next] = [marks[last], marks[last + 1]];
-  if (own === undefined || next === undefined) return false;
-  // A definition that was created during the takeover has generation 0 there, and never moved.
-  return own.generation === 0 ? hasSwitchedOver !== true : next.grantedBy !== from;
+  const sender = marks[last];
+  const successor = marks[last + 1];
+  if (sender === undefined || successor === undefined) return false;
+  // Generation 0 means that the secret was created during the takeover, on the sender's behalf.
+  // Such a secret never moved, so only the sender can say whether it handed over or failed.
+  if (sender.generation === 0) return hasSwitchedOver !== true;
+  // After a switchover, `grantedBy` names the old primary. After a failover, it names the new one.
+  return successor.grantedBy !== from;
 }
 
-/** Makes `doctor` name a lost creation that this region accepts. */
+/** Returns the writes that make `holdfast doctor` report a lost creation that was accepted. */
 export function exemptionWrites(
   view: StateView,
   from: string,

@@ -1,30 +1,42 @@
-// How the command line and the console describe the orphans of an environment.
+// Describes orphans in the same words for the command line and the console. An orphan is an
+// unreplicated write that was retained after a failover. The server puts each orphan into a group,
+// which is usually its environment.
 import type { AdoptedChange, OrphanEntry } from "../../../generated/public-contract.ts";
 import { definitionName } from "../../../contract/environment-definition.ts";
 
 export interface OrphanGroup {
   readonly prefix: string;
-  /** How many variables have orphans, who wrote them, and when. */
+  /** The summary says how many variables have orphans, who wrote them, and when. */
   readonly summary: string;
 }
 
-/** A server before 0.7.0 names no groups. */
+/** Summarizes each group. A server before 0.7.0 reports no groups, so the result is empty. */
 export function orphanGroups(orphans: readonly OrphanEntry[]): readonly OrphanGroup[] {
-  return [...new Set(orphans.flatMap(({ group }) => group ?? []))].map((prefix) => {
-    const own = orphans.filter(({ group }) => group === prefix);
-    const names = new Set(own.map(({ name }) => name));
-    const definition = names.delete(definitionName(prefix)) ? ["the definition"] : [];
-    const variables =
-      names.size > 0 ? [`${names.size} variable${names.size === 1 ? "" : "s"}`] : [];
-    const authors = new Set(own.map(({ writtenBy = "an unknown author" }) => writtenBy));
-    const last = own.reduce((at, { writtenAt = 0 }) => Math.max(at, writtenAt), 0);
-    const what = [...variables, ...definition].join(" and ");
-    const summary = `${what}, by ${[...authors].join(", ")}, last at ${new Date(last).toISOString()}`;
-    return { prefix, summary };
+  const prefixes = new Set(orphans.flatMap(({ group }) => group ?? []));
+  return [...prefixes].map((prefix) => {
+    const inGroup = orphans.filter(({ group }) => group === prefix);
+    return { prefix, summary: summarizeGroup(prefix, inGroup) };
   });
 }
 
-/** The secrets whose later changes an adoption replaces, for each of which it needs consent. */
+function summarizeGroup(prefix: string, orphans: readonly OrphanEntry[]): string {
+  const names = new Set(orphans.map(({ name }) => name));
+  const hasDefinition = names.has(definitionName(prefix));
+  const variables = hasDefinition ? names.size - 1 : names.size;
+  const contents: string[] = [];
+  if (variables > 0) contents.push(`${variables} variable${variables === 1 ? "" : "s"}`);
+  if (hasDefinition) contents.push("the definition");
+
+  const authors = new Set(orphans.map(({ writtenBy = "an unknown author" }) => writtenBy));
+  const lastWrittenAt = orphans.reduce((last, { writtenAt = 0 }) => Math.max(last, writtenAt), 0);
+  const time = new Date(lastWrittenAt).toISOString();
+  return `${contents.join(" and ")}, by ${[...authors].join(", ")}, last at ${time}`;
+}
+
+/**
+ * Returns the names of the secrets in which an adoption would replace a later change. The server
+ * rejects the adoption unless the request lists each of them in `forced`.
+ */
 export function changedSince(
   changes: readonly Partial<Record<keyof AdoptedChange, unknown>>[],
 ): string[] {
