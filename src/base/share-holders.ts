@@ -6,12 +6,16 @@ export function shareHolder(folder: string): string {
   return kind + folder;
 }
 
-/** Returns undefined for any other kind of holder. */
+/** Returns `shop/prod/` for `readers/shop/prod/`, and undefined for any other kind of holder. */
 export function folderOfReaders(holder: string): string | undefined {
   return holder.startsWith(kind) ? holder.slice(kind.length) : undefined;
 }
 
-/** The folder with whose readers an environment's sources are shared. All previews have one. */
+/**
+ * Returns the folder whose readers should get an environment's sources. That is usually the
+ * environment itself. For a preview such as `shop/previews/42/` it is `shop/previews/`, so that one
+ * share serves all previews.
+ */
 export function sharedFolderOf(environment: string): string {
   return /^.+?\/previews\//.exec(environment)?.[0] ?? environment;
 }

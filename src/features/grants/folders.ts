@@ -53,7 +53,7 @@ export function isInForce({ expiresAt = Infinity }: Grant, now: number): boolean
   return expiresAt > now;
 }
 
-/** Shares are counted for each first segment of their readers' folders. */
+/** Grants are counted for each holder, and shares for each top-level folder of their readers. */
 const limits = { grants: 200, shares: 1_000 };
 
 /** Throws `access_limit`. */

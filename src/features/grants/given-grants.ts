@@ -29,13 +29,13 @@ export function makerTest(records: RecordReader, holder: string): (name: string)
 
 /**
  * A caller who may list a folder's grants also sees those that it inherits from above. A share is
- * also visible from the folder of its readers.
+ * also visible to a caller who may describe the secrets in its readers' folder.
  */
 export function maySeeGrant(call: CallerInState, grant: Grant, folder: string): boolean {
   const own = withoutExceptions(grant.prefix);
   const inner = own.length > folder.length ? own : folder;
-  const isReader = isShare(grant) && mayOnFolder(call, "DescribeSecret", grant.readersOf);
-  return (isReader || mayOnFolder(call, "ListGrants", inner)) && !isDeniedSecret(call, own);
+  const seesReaders = isShare(grant) && mayOnFolder(call, "DescribeSecret", grant.readersOf);
+  return (seesReaders || mayOnFolder(call, "ListGrants", inner)) && !isDeniedSecret(call, own);
 }
 
 export function closingCommand(holder: string, { id, prefix, isRequested }: Grant): string {

@@ -41,7 +41,7 @@ export interface Gift {
   readonly except?: readonly string[];
   /** The one caller who gets it. Absent: it may reach anyone. */
   readonly to?: Principal | undefined;
-  /** A share opens nothing through further shares. */
+  /** If the gift is itself a share, it opens only its own source, because shares do not chain. */
   readonly isShare?: boolean | undefined;
 }
 
@@ -124,7 +124,10 @@ export async function isCircumvention(call: CallerInState, gift: Gift): Promise<
   return false;
 }
 
-/** The gift, and a gift on each source that it would open through a share. */
+/**
+ * Returns the gift, and one more gift for each source that it opens through a share. If `shared/`
+ * is shared with the readers of `shop/prod/`, a caller who gives `shop/` also gives `shared/`.
+ */
 export function withSources({ deps }: CallerInState, gift: Gift): Iterable<Gift> {
   const terms = { level: gift.level, prefix: withExceptions(gift.prefix, gift.except ?? []) };
   const derived = gift.isShare ? [] : deps.access.known.derivedBy(terms, deps.clock.now());

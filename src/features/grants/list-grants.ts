@@ -46,6 +46,7 @@ export const listGrants: Handler<"ListGrants"> = async (call, request) => {
   const name = request.holder && grantHolderName(call, request.holder);
   const wanted = name && new Set(holdersNamed(records, name).map(({ id }) => id));
   const prefix = parsePrefix(request.prefix ?? "*");
+  // This filter keeps only the shares whose readers' folder contains this folder or lies in it.
   const around = request.readersOf && parsePrefix(request.readersOf);
   const secret = secretPrefix(request.prefix ?? "");
   const ownIds = holderIdsOf(records, call.caller.principal);

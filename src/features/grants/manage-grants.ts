@@ -50,10 +50,11 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const share = readersOf === undefined ? undefined : { readersOf, prefix, level };
   if (share !== undefined) await requireShareable(call, share);
   else if (dryRun === true) throw invalid("dryRun", "be set only for a share");
-  const opening = share ? await shareWarnings(call, share) : [];
+  const warningsOfShare = share ? await shareWarnings(call, share) : [];
   if (dryRun === true) {
+    // A dry run must fail where the real call would: in a region that cannot change identities.
     requireDecidesHere(call.deps.access.known.records, call.deps.identity.region);
-    return { warnings: opening };
+    return { warnings: warningsOfShare };
   }
   const { to, grant, earlier, outer } = await storeGrant(call, request, { prefix, readersOf });
   const view = grantView(call.deps, to.name, grant);
@@ -69,8 +70,9 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const lowered = earlier.filter((each) => isReplacedBy(each, grant) && isHigher(each));
   const warnings = await warningsFor(call, holder, grant);
   if (share !== undefined) {
-    const lost = lowered.length > 0 ? await unshareWarnings(call, share) : [];
-    return { grant: view, warnings: [...opening, ...notes, ...lost, ...warnings] };
+    // Lowering a share from `read` to `list` locks its readers out, as revoking it does.
+    const lockOuts = lowered.length > 0 ? await unshareWarnings(call, share) : [];
+    return { grant: view, warnings: [...warningsOfShare, ...notes, ...lockOuts, ...warnings] };
   }
   const name = holderName(call, request.holder);
   const revoked = { holder: name, prefix, grants: lowered, keeps: level };
@@ -100,6 +102,7 @@ function storeGrant(
       readersOf,
       expiresAt: durationSeconds && now + durationSeconds * 1_000,
     };
+    // One record holds the shares of many readers' folders, so `readersOf` must match too.
     const isHere = (each: Grant): boolean =>
       !each.isRequested && each.prefix === prefix && each.readersOf === readersOf;
     const aliases = aliasesOf(records, named);

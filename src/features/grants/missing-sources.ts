@@ -1,4 +1,11 @@
-// The sources that a grant's holder still needs in order to read the environments in its folder.
+// Finds the sources that a grant's holder still needs to read the environments in its folder.
+//
+// For example, the environment `shop/prod/` includes the folder `shared/prod/`. A grant to Alice on
+// `shop/` does not open that source, so she could not read the environment. The response to the
+// grant therefore names `shared/prod/`, and the share that would open it.
+//
+// The result is only advice, and gives no access. It draws only on the definitions that the caller
+// may describe. A source also counts as missing if the holder's access to it ends before the grant.
 import { unmintedArn } from "../../base/arn.ts";
 import { epochMs } from "../../base/ids.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
@@ -18,36 +25,48 @@ import { predicting } from "../../core/services/prediction/predict.ts";
 import { isMet, own } from "../../core/services/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 
-/** The most environments that are checked, and the most sources that are returned. */
+/** One call checks at most this many environments, and stops after about this many sources. */
 const maxChecked = 1_000;
-/** Grants that one command makes for the same duration end this close together. */
+/**
+ * Access to a source may end this much earlier than the grant. One command can make several grants
+ * of the same duration, one after another, and their ends then differ slightly.
+ */
 const toleranceMs = 60_000;
-/** Every temporary grant has ended by then. */
+/** A permanent grant is checked this far in the future, when every temporary grant has ended. */
 const horizonMs = 3_651 * dayMs;
+
+type MissingShare = Readonly<Record<"folder" | "source", string>>;
 
 export interface Missing {
   readonly missingSources: readonly string[];
+  /** These missing sources need no share, because no value refers to them. */
   readonly unusedSources: readonly string[];
-  readonly missingShares: readonly Readonly<Record<"folder" | "source", string>>[];
+  /** These shares would open the missing sources that are in use. */
+  readonly missingShares: readonly MissingShare[];
 }
 
-/** The grant need not be stored. Without a holder, it is for a principal that has nothing else. */
+/**
+ * Finds the sources that the holder lacks despite the grant, which need not be stored yet. Without
+ * a holder, the result applies to a principal that has no other access.
+ */
 export async function missingFor(
   call: OperationCall,
   grant: GrantTerms,
   holder?: string,
 ): Promise<Missing> {
-  // The grant is committed, so a deadline must not fail the call.
+  // The call may already have committed the grant, so this work must not fail at the deadline.
   const slices = new WorkSlices(call.deps.clock, Infinity);
-  const isMissing = missingTest(call.deps, grant, holder);
+  const isMissing = createMissingTest(call.deps, grant, holder);
   const missing = new Set<string>();
-  const shares = new Map<string, Missing["missingShares"][number]>();
+  const shares = new Map<string, MissingShare>();
   for (const [environment, sources] of await environmentsIn(call, grant.prefix, slices)) {
     if (slices.isOver()) await slices.rest();
     if (missing.size + shares.size >= 2 * maxChecked) break;
+    // If the grant contains all previews, suggest one share for them all instead of one for each.
     const shared = sharedFolderOf(environment);
     const folder = contains(grant.prefix, shared) ? shared : environment;
     const lacking = sources.filter((each) => !shares.has(`${folder} ${each}`) && isMissing(each));
+    // An included folder is always needed. A secret is needed only if a value refers to it.
     const needs = lacking.every(isFolder)
       ? undefined
       : await call.deps.extensions.environments?.needsOf(call, environment);
@@ -56,55 +75,58 @@ export async function missingFor(
       if (!needs?.unused.includes(source)) shares.set(`${folder} ${source}`, { folder, source });
     }
   }
-  const [missingSources, missingShares] = [[...missing].sort(), [...shares.values()]];
+  const missingSources = [...missing].sort();
+  const missingShares = [...shares.values()];
   const needed = new Set(missingShares.map(({ source }) => source));
   const unusedSources = missingSources.filter((each) => !needed.has(each));
   return { missingSources, unusedSources, missingShares };
 }
 
-/** Tests whether a source is closed to the holder just before the grant ends. */
-function missingTest(
+/** Returns a test of whether a source will be closed to the holder just before the grant ends. */
+function createMissingTest(
   real: ServiceDeps,
   grant: GrantTerms,
   holder: string | undefined,
 ): (source: string) => boolean {
   const now = real.clock.now();
-  const end = epochMs(Math.max(now, (grant.expiresAt ?? now + horizonMs) - toleranceMs));
-  const deps = { ...real, access: { ...real.access, clock: { now: () => end } } };
+  const grantEnd = grant.expiresAt ?? now + horizonMs;
+  const checkedAt = epochMs(Math.max(now, grantEnd - toleranceMs));
+  const future = { ...real, access: { ...real.access, clock: { now: () => checkedAt } } };
   const level = grant.level === "list" ? "list" : "read";
-  const opened = [grant, ...deps.access.known.derivedBy(grant, end)].filter(
-    (each) => rankOf(each.level) >= rankOf(level),
-  );
+  const derived = real.access.known.derivedBy(grant, checkedAt);
+  const sufficient = [grant, ...derived].filter((each) => rankOf(each.level) >= rankOf(level));
   const [grantee] = holder === undefined ? [] : callersNamed(real, holder);
-  return (source) =>
-    !opened.some(({ prefix }) => contains(prefix, sourcePrefix(source))) &&
-    (grantee === undefined || lacksAllow(deps, grantee, level, source));
+  return (source) => {
+    if (sufficient.some(({ prefix }) => contains(prefix, sourcePrefix(source)))) return false;
+    return grantee === undefined || lacksAllow(future, grantee, level, source);
+  };
 }
 
-/** The environments that a grant contains and the caller may describe, each with its sources. */
+/** Maps each environment in `prefix` that the caller may describe to the list of its sources. */
 export async function environmentsIn(
   call: OperationCall,
   prefix: string,
   slices: WorkSlices,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const found = new Map<string, readonly string[]>();
-  const range = { index: "environment", direction: "ascending", after: undefined } as const;
   const lookup = {
-    ...range,
+    index: "environment",
+    direction: "ascending",
+    after: undefined,
     prefix: environmentTerm(withoutExceptions(prefix)),
     limit: maxChecked,
-  };
+  } as const;
   for (const { name } of await call.deps.group.view.indexed(lookup)) {
     if (slices.isOver()) await slices.rest();
-    const direct = contains(prefix, name) ? sourcesOf(call, name) : undefined;
+    const direct = contains(prefix, name) ? findVisibleSources(call, name) : undefined;
     if (direct === undefined) continue;
-    // An inherited value follows the `uses` of its own environment.
-    const further = direct
+    // An included folder may be an environment too. Its values can refer to the secrets that its
+    // own definition lists under `uses`, so a reader needs those secrets as well.
+    const indirect = direct
       .filter(isFolder)
-      .flatMap((each) => sourcesOf(call, definitionName(each)) ?? []);
-    found.set(folderOf(name), [
-      ...new Set([...direct, ...further.filter((each) => !isFolder(each))]),
-    ]);
+      .flatMap((each) => findVisibleSources(call, definitionName(each)) ?? [])
+      .filter((each) => !isFolder(each));
+    found.set(folderOf(name), [...new Set([...direct, ...indirect])]);
   }
   return found;
 }
@@ -113,15 +135,19 @@ function isFolder(source: string): boolean {
   return source.endsWith("/");
 }
 
-/** Returns undefined unless the caller may describe the definition. */
-function sourcesOf(call: OperationCall, name: string): readonly string[] | undefined {
+/** Returns a definition's sources, or undefined if it is absent or hidden from the caller. */
+function findVisibleSources(call: OperationCall, name: string): readonly string[] | undefined {
   const secret = call.deps.group.view.secret(name);
   if (secret === undefined || !definesEnvironment(secret)) return undefined;
   const isVisible = mayDescribe(call, { named: name, arn: secret.arn, secret });
   return isVisible ? secret.definition?.sources : undefined;
 }
 
-/** Against a Deny, a grant of `read` would not help, and could replace a higher one. */
+/**
+ * Tests whether the grantee is denied the source, and no policy or grant of theirs allows it. If
+ * they have an Allow that a Deny overrides, the result is false. Another grant of `read` would not
+ * help then, and could replace a higher grant that they already have.
+ */
 export function lacksAllow(
   deps: ServiceDeps,
   grantee: Principal,
@@ -129,7 +155,8 @@ export function lacksAllow(
   source: string,
 ): boolean {
   const operation = level === "list" ? "DescribeSecret" : "GetSecretValue";
-  // No secret has this name, so only a right to the whole folder covers it.
+  // A folder is tested with a name that no secret can have, so that only a permission on the whole
+  // folder matches.
   const named = isFolder(source) ? `${source}\0` : source;
   const secret = isFolder(source) ? undefined : deps.group.view.secret(source);
   const resource = { named, arn: secret?.arn ?? unmintedArn(deps.identity, named), secret };
@@ -139,5 +166,6 @@ export function lacksAllow(
       (each) => each.source === "identity" && each.statement.effect === "allow",
     );
   });
-  return !isMet(call, [own({ operation, context: {} }, resource)]) && isLacking;
+  const isAllowed = isMet(call, [own({ operation, context: {} }, resource)]);
+  return !isAllowed && isLacking;
 }

@@ -313,6 +313,8 @@ class Search {
       const isOwn = holdersNamed(records, holder).some(({ id }) =>
         holderIdsOf(records, this.#call.caller.principal).has(id),
       );
+      // Access through a share ends with either the holder's own grant or the share. Suggest the
+      // grant if the caller may see it, because revoking the share affects every reader.
       const { parent = from.grant, share } = from.through ?? {};
       const { prefix } = this.#revoked;
       if (isOwn || maySeeGrant(this.#call, parent, share?.readersOf ?? prefix)) {

@@ -59,6 +59,7 @@ async function rulesAround(call: CallerInState, revoked: string) {
   const own = holderIdsOf(access.known.records, call.caller.principal);
   const found: { folder: string; rule: ApprovalRule; isVisible: boolean }[] = [];
   for await (const [{ prefix, rules }] of contentsOf(group.view, recordTables.approvalRules)) {
+    // A request under these rules opens their folder, and the sources shared with its readers.
     const opened = [{ prefix }, ...access.known.derivedBy({ prefix, level: "read" }, clock.now())];
     if (!opened.some((each) => overlaps(each.prefix, revoked))) continue;
     const isVisible =

@@ -68,7 +68,7 @@ function requireAllOf(scope: Scope, gift: Omit<Gift, "level"> & Partial<Gift>): 
 
 interface Delegation {
   readonly prefix: string | undefined;
-  /** Absent for an approval rule or a share, which can reach any holder. */
+  /** An approval rule or a share has no holder here, because it can give access to anyone. */
   readonly holder?: string | undefined;
   readonly isShare?: boolean;
   readonly level?: string | undefined;
@@ -292,6 +292,7 @@ export const grantRequirements: RequirementTable<OperationOf<"Grants">, PendingR
   PutGrant: async (scope, request) => {
     const { holder, level, durationSeconds = Infinity } = request;
     const until = scope.deps.clock.now() + durationSeconds * 1_000;
+    // A manager needs a permanent grant on the source to share it, even for a temporary share.
     const to = readersIn(holder) ? { isShare: true, until: Infinity } : { holder, until };
     return toDelegate(scope, { prefix: await targetIn(scope, request), level, ...to });
   },

@@ -1,4 +1,9 @@
-// What differs when a grant is a share: its holder, its preconditions and its warnings.
+// Implements the steps in which granting and revoking differ for a share.
+//
+// A share such as `holdfast access grant readers/shop/prod/ read shared/prod/` opens its source,
+// `shared/prod/`, to everyone who has a grant on `shop/prod/`. That can reach further than the
+// caller expects, and revoking it can stop an environment from being read, so both operations
+// return warnings. A warning names only the rules, environments and shares that the caller may see.
 import { commandLine } from "../../contract/commands/remedy.ts";
 import { folderOfReaders, shareHolder } from "../../base/share-holders.ts";
 import type { GrantTerms } from "../../core/access/grant-policy.ts";
@@ -24,27 +29,35 @@ import { maySeeGrant } from "./given-grants.ts";
 import { environmentsIn } from "./missing-sources.ts";
 import { holderName } from "../../core/services/access/holder-names.ts";
 
-type Place = Pick<Share, "readersOf" | "prefix">;
+/** `readersOf` is the readers' folder, and `prefix` is the source in its stored form. */
+type ShareScope = Pick<Share, "readersOf" | "prefix">;
 
-/** The folder of a share's holder; undefined for another holder. Throws `validation_failed`. */
+/**
+ * Returns the folder in a holder such as `readers/shop/prod/`, and undefined for any other kind of
+ * holder. Throws `validation_failed` if no valid folder follows `readers/`.
+ */
 export function readersIn(holder: string | undefined): string | undefined {
-  const text = folderOfReaders(holder ?? "");
+  if (holder === undefined) return undefined;
+  const text = folderOfReaders(holder);
   if (text === undefined) return undefined;
   const folder = folderPrefix(text);
   if (!folder) throw invalid("holder", "have a folder after readers/, such as readers/shop/prod/");
   return folder;
 }
 
-/** As `holderName`, but it also accepts the holder of a share. */
+/** Normalizes a holder's name as `holderName` does, but also accepts `readers/FOLDER/`. */
 export function grantHolderName(call: Pick<OperationCall, "deps">, text: string): string {
   const folder = readersIn(text);
   return folder === undefined ? holderName(call, text) : shareHolder(folder);
 }
 
-/** Throws `validation_failed`, `upgrade_under_way`, and the errors of `shareChecks`. */
+/**
+ * Checks that the share is valid, and that this region and the regions with the same identities
+ * support shares. Throws `validation_failed`, `upgrade_under_way`, and the errors of `shareChecks`.
+ */
 export async function requireShareable(
   call: OperationCall,
-  { level, prefix, readersOf }: Place & Pick<Share, "level">,
+  { level, prefix, readersOf }: ShareScope & Pick<Share, "level">,
 ): Promise<void> {
   if (level !== "list" && level !== "read") throw invalid("level", "be list or read for a share");
   if (prefix.startsWith(readersOf)) throw invalid("prefix", "be outside the folder of its readers");
@@ -52,81 +65,115 @@ export async function requireShareable(
   for (const check of call.deps.extensions.shareChecks) await check(call);
 }
 
-/** The folders and secrets that a grant opens through shares, as a user writes them. */
+/** Lists the folders and secrets that a grant opens through shares, as a user writes them. */
 export function alsoOpens({ access, clock }: ServiceDeps, grant: GrantTerms): readonly string[] {
   const derived = access.known.derivedBy(grant, clock.now());
   return [...new Set(derived.map(({ prefix }) => prefixText(prefix)))].sort();
 }
 
-/** What a new share opens that its maker may not expect. */
+/** Warns of the access that a new share gives and that the caller may not expect. */
 export async function shareWarnings(
   call: OperationCall,
-  { readersOf, prefix }: Place,
+  { readersOf, prefix }: ShareScope,
 ): Promise<readonly string[]> {
-  const { group, access, clock } = call.deps;
-  const nearest = rulesFor(access.known.records, prefix, "list").prefix;
-  const bypassed: string[] = [];
-  for await (const [rules] of contentsOf(group.view, recordTables.approvalRules)) {
-    if (rules.prefix !== nearest && !rules.prefix.startsWith(prefix)) continue;
-    const isVisible = mayOnFolder(
-      call,
-      "ListApprovalRules",
-      rules.prefix === nearest ? prefix : rules.prefix,
-    );
-    bypassed.push(isVisible ? prefixText(rules.prefix) : "a folder that you may not see");
-  }
-  const environments = await environmentsIn(call, prefix, new WorkSlices(clock, Infinity));
-  const inner = [...environments.keys()].filter(
+  const bypassed = await findBypassedRules(call, prefix);
+  const slices = new WorkSlices(call.deps.clock, Infinity);
+  const environments = await environmentsIn(call, prefix, slices);
+  const nested = [...environments.keys()].filter(
     (each) => each !== prefix && !each.startsWith(readersOf),
   );
-  return [
-    bypassed.length > 0 &&
+
+  const warnings: string[] = [];
+  if (bypassed.length > 0) {
+    warnings.push(
       `The readers of ${readersOf} bypass the approval rules on ${someOf(bypassed)}: they reach ${prefixText(prefix)} without a request.`,
-    !mayOnFolder(call, "DescribeSecret", readersOf) &&
-      `You may not see ${readersOf}, so its name was not checked.`,
-    inner.length > 0 && `The share also opens the environments ${someOf(inner)}.`,
-  ].filter((each) => each !== false);
+    );
+  }
+  if (!mayOnFolder(call, "DescribeSecret", readersOf)) {
+    warnings.push(`You may not see ${readersOf}, so its name was not checked.`);
+  }
+  if (nested.length > 0) warnings.push(`The share also opens the environments ${someOf(nested)}.`);
+  return warnings;
 }
 
-/** After a revocation: the shares that stay, and the environments that have lost a source. */
+/**
+ * Names the folders whose approval rules a share of `source` bypasses. These are the nearest folder
+ * with rules at or above the source, and every folder with rules inside the source.
+ */
+async function findBypassedRules(call: OperationCall, source: string): Promise<readonly string[]> {
+  const { group, access } = call.deps;
+  const nearest = rulesFor(access.known.records, source, "list").prefix;
+  const bypassed: string[] = [];
+  for await (const [rules] of contentsOf(group.view, recordTables.approvalRules)) {
+    if (rules.prefix !== nearest && !rules.prefix.startsWith(source)) continue;
+    // A caller who may list the source's rules may also see the rules that the source inherits.
+    const listedOn = rules.prefix === nearest ? source : rules.prefix;
+    const isVisible = mayOnFolder(call, "ListApprovalRules", listedOn);
+    bypassed.push(isVisible ? prefixText(rules.prefix) : "a folder that you may not see");
+  }
+  return bypassed;
+}
+
+/**
+ * Returns the warnings for a share that has been revoked or lowered to `list`. They name the
+ * environments whose readers have lost a source, and the overlapping shares that still give access.
+ */
 export async function unshareWarnings(
   call: OperationCall,
-  { readersOf, prefix }: Place,
+  revoked: ShareScope,
 ): Promise<readonly string[]> {
+  const { readersOf, prefix } = revoked;
   const { access, clock } = call.deps;
-  const left = access.known
+  const remaining = access.known
     .sharesNear(readersOf)
-    .filter(
-      (each) =>
-        isInForce(each, clock.now()) &&
-        overlaps(each.readersOf, readersOf) &&
-        overlaps(each.prefix, prefix),
-    );
-  const isLost = (folder: string, source: string): boolean =>
-    overlaps(source, prefix) &&
-    !source.startsWith(readersOf) &&
-    !left.some(
-      (each) =>
-        each.level === "read" &&
-        [folder, readersOf].includes(each.readersOf) &&
-        contains(each.prefix, source),
-    );
+    .filter((each) => isInForce(each, clock.now()))
+    .filter((each) => overlaps(each.readersOf, readersOf) && overlaps(each.prefix, prefix));
   const environments = await environmentsIn(call, readersOf, new WorkSlices(clock, Infinity));
-  const needing = [...environments]
-    .filter(([folder, sources]) => sources.some((each) => isLost(folder, sourcePrefix(each))))
-    .map(([folder]) => folder);
+  const lockedOut = findLockedOut(environments, revoked, remaining);
+
   const source = prefixText(prefix);
   const undo = commandLine("access grant", shareHolder(readersOf), "read", source);
-  const others = left.filter((each) => each.readersOf !== readersOf || each.prefix !== prefix);
-  return [
-    needing.length > 0
-      ? `${source} is a source of ${someOf(needing)}, whose readers are now denied unless they may read it in another way. To undo this: ${undo}`
-      : !mayOnFolder(call, "DescribeSecret", readersOf) &&
-        `You may not see the environments in ${readersOf}, which may need ${source}. To undo this: ${undo}`,
-    ...others.map((each) =>
-      maySeeGrant(call, each, prefix)
-        ? `${prefixText(each.prefix)} stays shared with the readers of ${each.readersOf}. To end that: ${commandLine("access revoke", shareHolder(each.readersOf), prefixText(each.prefix))}`
-        : "A share that you may not see stays. Ask an administrator to check it.",
-    ),
-  ].filter((each) => each !== false);
+  const warnings: string[] = [];
+  if (lockedOut.length > 0) {
+    warnings.push(
+      `${source} is a source of ${someOf(lockedOut)}, whose readers are now denied unless they may read it in another way. To undo this: ${undo}`,
+    );
+  } else if (!mayOnFolder(call, "DescribeSecret", readersOf)) {
+    warnings.push(
+      `You may not see the environments in ${readersOf}, which may need ${source}. To undo this: ${undo}`,
+    );
+  }
+  // A share that the caller has only lowered is among the remaining ones, and needs no warning.
+  const others = remaining.filter((each) => each.readersOf !== readersOf || each.prefix !== prefix);
+  return [...warnings, ...others.map((each) => describeRemaining(call, each, prefix))];
+}
+
+/** Returns the environments that have a source which only the revoked share opened. */
+function findLockedOut(
+  sourcesByEnvironment: ReadonlyMap<string, readonly string[]>,
+  { readersOf, prefix }: ShareScope,
+  remaining: readonly Share[],
+): readonly string[] {
+  const reliedOnShare = (source: string): boolean =>
+    overlaps(source, prefix) && !source.startsWith(readersOf);
+  const lockedOut: string[] = [];
+  for (const [environment, sources] of sourcesByEnvironment) {
+    const usable = remaining.filter(
+      (each) => each.level === "read" && [environment, readersOf].includes(each.readersOf),
+    );
+    const isStillShared = (source: string): boolean =>
+      usable.some((each) => contains(each.prefix, source));
+    const affected = sources.map(sourcePrefix).filter(reliedOnShare);
+    if (!affected.every(isStillShared)) lockedOut.push(environment);
+  }
+  return lockedOut;
+}
+
+function describeRemaining(call: OperationCall, share: Share, revokedSource: string): string {
+  if (!maySeeGrant(call, share, revokedSource)) {
+    return "A share that you may not see stays. Ask an administrator to check it.";
+  }
+  const source = prefixText(share.prefix);
+  const revoke = commandLine("access revoke", shareHolder(share.readersOf), source);
+  return `${source} stays shared with the readers of ${share.readersOf}. To end that: ${revoke}`;
 }

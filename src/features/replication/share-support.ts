@@ -1,5 +1,8 @@
-// Shares need feature level 17 in every region that has these identities. An earlier release does
-// not honour a share, and would delete it after a failover.
+// Keeps shares (grants to the readers of a folder) away from regions that do not support them.
+//
+// Grants replicate with the identities. A region below feature level 17 does not honour a share,
+// and would delete it after a failover. So the first share can be made only if every region with
+// these identities has that level, and while a share exists, no older region can join them.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { since } from "../../contract/feature-levels.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
@@ -12,7 +15,7 @@ export async function hasShares({ deps }: Pick<OperationCall, "deps">): Promise<
   return (await allShares(deps.group.view, deps.clock.now())).length > 0;
 }
 
-/** Throws `region_lacks_shares` and `region_unreachable`. */
+/** Requests the region's feature level. Throws `region_lacks_shares` and `region_unreachable`. */
 export async function requireShareSupport(
   call: OperationCall,
   wire: RegionWire,
@@ -22,7 +25,10 @@ export async function requireShareSupport(
   if ((featureLevel ?? 0) < since.shares) throw refuseCall("region_lacks_shares", { region });
 }
 
-/** Only the first share needs the check, because no older region can follow afterwards. */
+/**
+ * Returns the check that PutGrant runs before it stores a share. `lastLevelOf` gives the feature
+ * level that a region last reported. If that level is high enough, the region is not contacted.
+ */
 export function shareCheck(
   wire: RegionWire,
   lastLevelOf: (region: string) => number,

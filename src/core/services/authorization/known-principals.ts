@@ -70,7 +70,7 @@ export interface KnownPrincipal {
 
 export interface GrantedPolicy extends AttachedPolicy {
   readonly grant: Grant;
-  /** Present if `grant` is not stored, but derived from these two. */
+  /** This field is set if `grant` is not stored, but derived from a stored grant and a share. */
   readonly through?: { readonly parent: Grant; readonly share: Share };
 }
 
@@ -157,7 +157,7 @@ export class KnownPrincipals {
     );
   }
 
-  /** The grants to one holder, by its name, with those that they derive from shares. */
+  /** Returns the named holder's stored grants, followed by the grants derived through shares. */
   grantsOf(name: string): readonly GrantedPolicy[] {
     const read = (view: TrackedView): readonly GrantedPolicy[] => {
       const holder = holderNamed(recordsIn(view), name);
@@ -170,18 +170,19 @@ export class KnownPrincipals {
     return this.grantsOf(name).flatMap(({ grant, through }) => (through ? [] : grant));
   }
 
-  /** The shares of all folders with the same first segment as `prefix`, expired ones included. */
+  /**
+   * Returns the shares whose readers are in the same top-level folder as `prefix`, even expired
+   * ones. For `shop/prod/`, it returns the shares with the readers of any folder in `shop/`.
+   */
   sharesNear(prefix: string): readonly Share[] {
     const folder = firstSegment(withoutExceptions(prefix));
-    return this.#shares(
-      folder,
-      (view) =>
-        readRecord(view, recordTables.grants, storedHolderOf(folder).id)?.grants.filter(isShare) ??
-        [],
-    );
+    return this.#shares(folder, (view) => {
+      const record = readRecord(view, recordTables.grants, storedHolderOf(folder).id);
+      return record?.grants.filter(isShare) ?? [];
+    });
   }
 
-  /** What a grant with these terms would derive from the shares that are in force at that time. */
+  /** Returns what a grant with these terms derives from the shares in force at `time`. */
   derivedBy(terms: GrantTerms, time: number): readonly GrantTerms[] {
     return this.sharesNear(terms.prefix)
       .filter((share) => (share.expiresAt ?? Infinity) > time && qualifies(terms.prefix, share))
@@ -393,13 +394,15 @@ export class KnownPrincipals {
       breakGlass.length > 0 ? readRecord(view, recordTables.recoveryHold, holdPlace.id) : undefined;
     const current = breakGlass.filter(({ createdAt }) => createdAt > (hold?.backupCreatedAt ?? -1));
     const stored = [...shared, ...current].flatMap((grant) => this.granted(grant) ?? []);
-    return [...stored, ...stored.flatMap((each) => this.#derived(each))];
+    // Only stored grants derive access, so one share never leads on to another.
+    return [...stored, ...stored.flatMap((each) => this.#deriveGrants(each))];
   }
 
-  #derived({ grant: parent, name: origin }: GrantedPolicy): readonly GrantedPolicy[] {
+  #deriveGrants({ grant: parent, name: origin }: GrantedPolicy): readonly GrantedPolicy[] {
     const shares = this.sharesNear(parent.prefix).filter((each) => qualifies(parent.prefix, each));
     return shares.flatMap((share) => {
       const derived = this.granted(derivedFrom(parent, share));
+      // `accessRequestIn` parses this name, so that an audit record can name the parent's request.
       const name = `share of ${prefixText(share.prefix)} with ${shareHolder(share.readersOf)} and ${origin}`;
       return derived ? { ...derived, name, through: { parent, share } } : [];
     });

@@ -1,6 +1,16 @@
 // Offers, makes and ends the shares of an environment's sources, for the command line and the
-// console. The server decides which are needed, and who may make them.
+// console. A share opens a source to everyone who has a grant on the environment. The server
+// decides which shares are needed, and who may make them.
+//
+// For example, a user makes `shop/prod/` include `shared/prod/`:
+// 1. `sharesNeededBy` learns from a dry run that the readers of `shop/prod/` need that source.
+// 2. `planShares` checks whether this user can share it, and changes nothing.
+// 3. `withShares` makes the share, and then saves the definition. In that order, no reader is
+//    denied in between. If saving fails, the share is rolled back.
+// 4. When a later change removes the include, `obsoleteShares` finds the share, so that the user
+//    can end it.
 import type { GrantDescription, OperationMethods } from "../../../generated/public-contract.ts";
+import { assert } from "../../../base/assert.ts";
 import { commandLine } from "../../../contract/commands/remedy.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 import { folderOfReaders, sharedFolderOf, shareHolder } from "../../../base/share-holders.ts";
@@ -17,22 +27,34 @@ type Client = EnvironmentClient &
   Pick<OperationMethods, "changeSecrets" | "deleteGrant" | "listGrants" | "putGrant">;
 
 export interface Share {
-  /** The folder whose readers get the source. */
+  /** The readers of this folder get access to the source. */
   readonly folder: string;
-  /** A folder with its final slash, or a secret's name. */
+  /** The source is a folder with its final slash, or a secret's name. */
   readonly source: string;
 }
 
 export interface PossibleShare extends Share {
-  /** The source as PutGrant takes it. */
+  /** The target names the source for PutGrant: a folder by its name, and a secret by its ARN. */
   readonly target: string;
   readonly warnings: readonly string[];
 }
 
+interface RejectedShare extends Share {
+  /** The message tells the user why the share cannot be made. */
+  readonly message: string;
+}
+
+interface StoredShare extends Share {
+  readonly level: string;
+  readonly expiresDate: number | undefined;
+}
+
 export interface SharePlan {
   readonly possible: readonly PossibleShare[];
-  readonly rejected: readonly (Share & { readonly message: string })[];
+  readonly rejected: readonly RejectedShare[];
 }
+
+const denialCodes = ["access_denied", "grant_exceeds_own", "denied_inside_folder"];
 
 export function shareCommand({ folder, source }: Share): string {
   return commandLine("access grant", shareHolder(folder), "read", source);
@@ -43,70 +65,74 @@ export function unshareCommand({ folder, source }: Share): string {
 }
 
 /**
- * The shares that `home` lacks after a batch that writes its definition, and the `uses` that no
- * value needs. A region without shares reports neither.
+ * Dry-runs a batch that writes an environment's definition. Returns the shares that the environment
+ * would lack, and the secrets under `uses` to which no value refers. Both lists are empty if the
+ * region does not support shares.
  */
 export async function sharesNeededBy(
   client: Client,
-  home: string,
+  environment: string,
   changes: readonly Change[],
 ): Promise<{
   readonly missing: Share[];
   readonly unused: readonly string[];
   readonly isSupported: boolean;
 }> {
-  const request = { changes, dryRun: true, sourcesOf: home };
-  const { sources } = (await unless(["upgrade_under_way"], client.changeSecrets(request))) ?? {};
-  const folder = sharedFolderOf(home);
-  const missing = sources?.unshared.map((source) => ({ folder, source })) ?? [];
-  return { missing, unused: sources?.unused ?? [], isSupported: sources !== undefined };
+  const request = { changes, dryRun: true, sourcesOf: environment };
+  const response = await unless(["upgrade_under_way"], client.changeSecrets(request));
+  const sources = response?.sources;
+  if (sources === undefined) return { missing: [], unused: [], isSupported: false };
+  const folder = sharedFolderOf(environment);
+  const missing = sources.unshared.map((source) => ({ folder, source }));
+  return { missing, unused: sources.unused, isSupported: true };
 }
 
-/** Dry-runs each share. */
+/** Finds out which of the shares the caller can make, without making any. */
 export async function planShares(client: Client, shares: readonly Share[]): Promise<SharePlan> {
-  const plans: (PossibleShare | SharePlan["rejected"][number])[] = [];
+  const possible: PossibleShare[] = [];
+  const rejected: RejectedShare[] = [];
   for (const share of shares) {
-    const { folder, source } = share;
     const plan = await planShare(client, share).catch((error: unknown) => {
       if (!(error instanceof Error && "code" in error)) throw error;
-      const isDenied = ["access_denied", "grant_exceeds_own", "denied_inside_folder"].includes(
-        String(error.code),
-      );
-      return isDenied ? forManager(share) : error.message;
+      const isDenied = denialCodes.includes(String(error.code));
+      return rejectShare(share, isDenied ? referToManager(share) : error.message);
     });
-    plans.push(
-      typeof plan === "string"
-        ? {
-            ...share,
-            message: `${source} has no lasting share with the readers of ${folder}. ${plan}`,
-          }
-        : plan,
-    );
+    if ("target" in plan) possible.push(plan);
+    else rejected.push(plan);
   }
-  return {
-    possible: plans.filter((each) => "target" in each),
-    rejected: plans.filter((each) => "message" in each),
-  };
+  return { possible, rejected };
 }
 
-function forManager(share: Share): string {
-  return `A manager of ${share.source} can share it: ${shareCommand(share)}`;
-}
-
-/** Returns the reason instead if the share cannot be made. */
-async function planShare(client: Client, share: Share): Promise<PossibleShare | string> {
+async function planShare(client: Client, share: Share): Promise<PossibleShare | RejectedShare> {
   const { folder, source } = share;
   const inner = await environmentInside(client, source, folder);
   if (inner !== undefined) {
-    return `A share would also open the environment ${inner}, so move the shared values to a folder of their own.`;
+    return rejectShare(
+      share,
+      `A share would also open the environment ${inner}, so move the shared values to a folder of their own.`,
+    );
   }
-  if (!(await mayOn(client, "holdfast:PutGrant", source))) return forManager(share);
+  const mayShare = await isAllowed(client, "holdfast:PutGrant", source);
+  if (!mayShare) return rejectShare(share, referToManager(share));
   const target = await grantTarget(client, source);
   const { warnings } = await client.putGrant({ ...requestFor({ folder, target }), dryRun: true });
   return { ...share, target, warnings };
 }
 
-/** An environment that an include of `source` skips, and that a grant on it would open. */
+function rejectShare(share: Share, reason: string): RejectedShare {
+  const message = `${share.source} has no lasting share with the readers of ${share.folder}. ${reason}`;
+  return { ...share, message };
+}
+
+function referToManager(share: Share): string {
+  return `A manager of ${share.source} can share it: ${shareCommand(share)}`;
+}
+
+/**
+ * Finds an environment that a grant on `source` would open needlessly. For example, including
+ * `shared/` takes no values from the environment `shared/eu/`, but a grant on `shared/` opens it.
+ * Environments in the folder `granted` do not count, because the readers already have that folder.
+ */
 export async function environmentInside(
   client: EnvironmentClient,
   source: string,
@@ -116,16 +142,21 @@ export async function environmentInside(
   return folders.find((each) => each !== source && !each.startsWith(granted));
 }
 
-/** A secret's name could also mean a folder, and its ARN cannot. */
+/**
+ * Returns the `prefix` with which PutGrant opens exactly this source. A secret is named by its ARN,
+ * because the server could take a name such as `keys` for the folder `keys/`.
+ */
 export async function grantTarget(client: EnvironmentClient, source: string): Promise<string> {
-  return source.endsWith("/")
-    ? source
-    : ((await client.describeSecret({ secretId: source })).arn ?? "");
+  if (source.endsWith("/")) return source;
+  const { arn } = await client.describeSecret({ secretId: source });
+  assert(arn !== undefined, "DescribeSecret returns an ARN");
+  return arn;
 }
 
-/** A denied call is audited and could raise an alarm, so an offer checks first. */
-async function mayOn(client: Client, action: string, resource: string): Promise<boolean> {
-  return (await client.checkPermissions({ checks: [{ action, resource }] })).allowed[0] === true;
+/** Checks a permission in advance, because a denied call is audited and could raise an alarm. */
+async function isAllowed(client: Client, action: string, resource: string): Promise<boolean> {
+  const { allowed } = await client.checkPermissions({ checks: [{ action, resource }] });
+  return allowed[0] === true;
 }
 
 function requestFor({ folder, target }: Pick<PossibleShare, "folder" | "target">) {
@@ -133,107 +164,129 @@ function requestFor({ folder, target }: Pick<PossibleShare, "folder" | "target">
 }
 
 /**
- * Shares first, so that no reader is denied in between. After a failure it restores the earlier
- * shares, unless the change may have been applied. The error's message names the shares that stay.
+ * Makes the shares, and then runs `change`. If a step fails, this function rolls the shares back
+ * and rethrows the error. After `outcome_unknown` it keeps them, because the change may have been
+ * applied. For each share that may remain, it adds the command that ends it to the error's message.
  */
 export async function withShares<Result>(
   client: Client,
   shares: readonly PossibleShare[],
   change: () => Promise<Result>,
 ): Promise<Result> {
-  const made = new Map<PossibleShare, readonly Stored[]>();
+  const attempted = new Map<PossibleShare, readonly StoredShare[]>();
   try {
     for (const share of shares) {
-      const earlier = await listShares(client, { holder: shareHolder(share.folder) });
-      made.set(
-        share,
-        earlier.filter(({ source }) => source === share.source),
-      );
+      const ofReaders = await listShares(client, { holder: shareHolder(share.folder) });
+      const earlier = ofReaders.filter(({ source }) => source === share.source);
+      // Record the attempt first, because a PutGrant that fails may still have been applied.
+      attempted.set(share, earlier);
       await client.putGrant(requestFor(share));
     }
     return await change();
   } catch (error) {
     const mayBeApplied = (error as { code?: string }).code === "outcome_unknown";
-    for (const [share, earlier] of made) {
+    for (const [share, earlier] of attempted) {
       const warn = (): void => {
         if (!(error instanceof Error)) return;
         error.message += ` A new share may remain. To end it: ${unshareCommand(share)}`;
       };
       if (mayBeApplied) warn();
-      else await restore(client, share, earlier).catch(warn);
+      else await rollBack(client, share, earlier).catch(warn);
     }
     throw error;
   }
 }
 
-async function restore(
+/** Revokes a new share, and restores the earlier shares that it replaced. */
+async function rollBack(
   client: Client,
   share: PossibleShare,
-  earlier: readonly Stored[],
+  earlier: readonly StoredShare[],
 ): Promise<void> {
   const { holder, prefix } = requestFor(share);
-  if (earlier.some(({ level, expiresDate }) => level === "read" && !expiresDate)) return;
+  const existedBefore = earlier.some(({ level, expiresDate }) => level === "read" && !expiresDate);
+  if (existedBefore) return;
   await unless(["grant_not_found"], client.deleteGrant({ holder, prefix }));
-  for (const { level = "list", expiresDate } of earlier) {
-    const durationSeconds =
-      expiresDate && Math.max(1, Math.floor((expiresDate - Date.now()) / 1_000));
+  for (const { level, expiresDate } of earlier) {
+    const durationSeconds = expiresDate && secondsUntil(expiresDate);
     await client.putGrant({ holder, prefix, level, durationSeconds });
   }
 }
 
-type Stored = Share & GrantDescription;
+/** The result is at least one second, so that it is a valid duration for a grant. */
+function secondsUntil(time: number): number {
+  return Math.max(1, Math.floor((time - Date.now()) / 1_000));
+}
 
+/** Lists the matching shares that the caller may see. A denial ends the list without an error. */
 async function listShares(
   client: Client,
-  filter: Readonly<Partial<Record<"holder" | "prefix" | "readersOf", string>>>,
-): Promise<readonly Stored[]> {
-  const shares: Stored[] = [];
-  const read = async (): Promise<void> => {
-    for await (const { grants } of pagesOf((nextToken) =>
-      client.listGrants({ ...filter, nextToken }),
-    )) {
-      for (const grant of grants) {
-        const folder = folderOfReaders(grant.holder ?? "");
-        if (folder !== undefined) shares.push({ ...grant, folder, source: grant.prefix ?? "" });
-      }
+  filter: Readonly<Partial<Record<"holder" | "readersOf", string>>>,
+): Promise<readonly StoredShare[]> {
+  const shares: StoredShare[] = [];
+  const readPages = async (): Promise<void> => {
+    const pages = pagesOf((nextToken) => client.listGrants({ ...filter, nextToken }));
+    for await (const { grants } of pages) {
+      shares.push(...grants.flatMap((grant) => parseShare(grant) ?? []));
     }
   };
-  await unless(["access_denied"], read());
+  await unless(["access_denied"], readPages());
   return shares;
 }
 
+/** Returns undefined if the grant is not a share. */
+function parseShare({
+  holder,
+  prefix,
+  level,
+  expiresDate,
+}: GrantDescription): StoredShare | undefined {
+  const folder = holder === undefined ? undefined : folderOfReaders(holder);
+  if (folder === undefined) return undefined;
+  assert(prefix !== undefined && level !== undefined, "a listed share has a source and a level");
+  return { folder, source: prefix, level, expiresDate };
+}
+
 /**
- * The shares with the readers of `home` that served `before`, and that no environment in that
- * folder needs with `after`. The share of all previews is named only to a caller who may end it.
+ * Finds the shares that become unnecessary when an environment's definition changes from `before`
+ * to `after`, or is deleted. Such a share opened a source of `before`, and opens no source that an
+ * environment in its readers' folder still has.
+ *
+ * The share that all previews have in common is returned only if the caller may end it.
  */
 export async function obsoleteShares(
   client: Client,
-  home: string,
+  environment: string,
   before: Definition,
   after: Definition | undefined,
 ): Promise<(Share & { readonly mayEnd: boolean })[]> {
-  const shares = await listShares(client, { readersOf: home });
+  const shares = await listShares(client, { readersOf: environment });
   const obsolete = [];
-  for (const folder of new Set([home, sharedFolderOf(home)])) {
-    const sources = new Set(shares.flatMap((each) => (each.folder === folder ? each.source : [])));
-    if (sources.size === 0) continue;
+  for (const folder of new Set([environment, sharedFolderOf(environment)])) {
+    const ofFolder = shares.filter((each) => each.folder === folder);
+    if (ofFolder.length === 0) continue;
     const inside = await unless(["access_denied"], definitionsOf(client, { prefix: folder }));
-    const others = [...(inside ?? [])].flatMap(([name, each]) => (name === home ? [] : each));
-    const had = await sourcesOf(client, [before]);
-    const has = await sourcesOf(client, others.concat(after ?? []));
-    for (const source of sources) {
+    const others = [...(inside ?? [])].flatMap(([name, each]) =>
+      name === environment ? [] : each,
+    );
+    const neededBefore = await listSources(client, [before]);
+    const neededAfter = await listSources(client, others.concat(after ?? []));
+    for (const source of new Set(ofFolder.map((each) => each.source))) {
       const isOpened = (each: string): boolean =>
         source.endsWith("/") ? each.startsWith(source) : each === source;
-      if (has.some(isOpened) || !had.some(isOpened)) continue;
-      const mayEnd = await mayOn(client, "holdfast:DeleteGrant", source);
-      if (mayEnd || folder === home) obsolete.push({ folder, source, mayEnd });
+      if (neededAfter.some(isOpened) || !neededBefore.some(isOpened)) continue;
+      const mayEnd = await isAllowed(client, "holdfast:DeleteGrant", source);
+      if (mayEnd || folder === environment) obsolete.push({ folder, source, mayEnd });
     }
   }
   return obsolete;
 }
 
-/** An inherited value follows the `uses` of its own environment. */
-async function sourcesOf(client: Client, definitions: readonly Definition[]): Promise<string[]> {
+/**
+ * Lists the folders that the definitions include, and the secrets that they use. If an included
+ * folder is an environment, the secrets that it uses count too, because its values refer to them.
+ */
+async function listSources(client: Client, definitions: readonly Definition[]): Promise<string[]> {
   const sources = definitions.flatMap(({ uses }) => uses);
   for (const prefix of new Set(definitions.flatMap(({ include }) => include))) {
     const found = await unless(["access_denied"], definitionsOf(client, { prefix }));
@@ -242,7 +295,7 @@ async function sourcesOf(client: Client, definitions: readonly Definition[]): Pr
   return sources;
 }
 
-/** Returns the server's warnings. */
+/** Revokes the share, and returns the server's warnings. */
 export async function endShare(
   client: Client,
   { folder, source }: Share,
@@ -250,16 +303,23 @@ export async function endShare(
   return (await client.deleteGrant({ holder: shareHolder(folder), prefix: source })).warnings;
 }
 
-/** Shares belong to names, so a new environment can find some in place. */
-export async function sharesAround(client: Client, home: string): Promise<string[]> {
-  const messages = (await listShares(client, { readersOf: "*" })).flatMap((share) => {
-    const { folder, source, level = "" } = share;
+/**
+ * Warns of the existing shares that apply to a new environment. A share refers to folders by name,
+ * so it can be older than the environment. It may open another source to the environment's readers,
+ * or open the environment to the readers of another folder.
+ */
+export async function sharesAround(client: Client, environment: string): Promise<string[]> {
+  const shares = await listShares(client, { readersOf: "*" });
+  return shares.flatMap((share) => {
+    const { folder, source, level } = share;
     const ending = `through an existing share. To end it: ${unshareCommand(share)}`;
-    if (folder === home) return `The readers of ${home} can also ${level} ${source} ${ending}`;
-    const isOpening = source === "*" || (source.endsWith("/") && home.startsWith(source));
-    return isOpening && !home.startsWith(folder)
-      ? `The readers of ${folder} can also ${level} ${home} ${ending}`
+    if (folder === environment) {
+      return `The readers of ${environment} can also ${level} ${source} ${ending}`;
+    }
+    const opensEnvironment =
+      source === "*" || (source.endsWith("/") && environment.startsWith(source));
+    return opensEnvironment && !environment.startsWith(folder)
+      ? `The readers of ${folder} can also ${level} ${environment} ${ending}`
       : [];
   });
-  return messages;
 }
