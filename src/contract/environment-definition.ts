@@ -44,7 +44,7 @@ export function isMarkedAsDefinition({ name, tags = [] }: Tagged): boolean {
  * Returns the folders that a definition includes and the secrets that it uses, given the name and
  * value of its secret. Returns undefined if the secret is not a valid definition.
  */
-export function sourcesIn(name: string, value: unknown): readonly string[] | undefined {
+export function definitionSources(name: string, value: unknown): readonly string[] | undefined {
   const folder = definedFolder(name);
   if (folder === undefined || typeof value !== "string") return undefined;
   const parsed = parseDefinition(folder, value);
@@ -68,7 +68,7 @@ export const folderRule =
  * definition's folder and sources. A folder that starts with a slash, such as `/shop/prod/`, needs
  * a later feature level than other folders.
  */
-export function featureOf(names: readonly string[]): "environments" | "leadingSlash" {
+export function featureNeededToParse(names: readonly string[]): "environments" | "leadingSlash" {
   return names.some((name) => /^\/.*\/$/.test(name)) ? "leadingSlash" : "environments";
 }
 

@@ -1,6 +1,6 @@
 // `holdfast copy --key`: which secrets hold the chosen keys, and a value with those keys set.
 import { canonicalJson, jsonFields, withField } from "../../base/json-object.ts";
-import { sourcesIn } from "../../features/environments/shared/variables.ts";
+import { originsIn } from "../../features/environments/shared/variables.ts";
 import { CommandFailure } from "../core/errors.ts";
 import { forEachSecret } from "./read-secrets.ts";
 import type { Value } from "../../features/undo/shared/values.ts";
@@ -26,7 +26,7 @@ export async function withChosenKeys<Secret extends { readonly suffix: string }>
   const others = secrets.filter((secret) => !isWhole(secret));
   const read = await forEachSecret(others, async (secret) => {
     const value = (await source.read(secret)).secretString ?? "";
-    const variables = sourcesIn("", { name: secret.suffix, value });
+    const variables = originsIn("", { name: secret.suffix, value });
     return { secret, all: jsonFields(value) ?? new Map<string, string>(), variables };
   });
   const names = new Set([...wanted].filter((key) => !read.some(({ all }) => all.has(key))));

@@ -33,7 +33,7 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 import {
   definitionTag,
   isMarkedAsDefinition,
-  sourcesIn,
+  definitionSources,
 } from "../../contract/environment-definition.ts";
 
 export interface DiffOptions {
@@ -355,7 +355,7 @@ function sourceReference(
   { secretString = "" }: Value,
 ): string | undefined {
   if (!from.isPrefix || from.name === to.name) return undefined;
-  const sources = sourcesIn(name, secretString) ?? [];
+  const sources = definitionSources(name, secretString) ?? [];
   if (sources.length > 0) {
     return `${name} refers to ${sources.join(", ")}, as its source does. Change that with "env update" if the copy should not.`;
   }

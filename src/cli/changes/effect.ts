@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { unless } from "../../features/environments/shared/read-definitions.ts";
+import { ignoreErrorCodes } from "../../features/environments/shared/read-definitions.ts";
 import {
   breakMessage,
   effectLines,
@@ -29,7 +29,7 @@ export async function effectOf(
   if (splitIntoBatches(changes).length !== 1) return undefined;
   const plainEnvironments = lists.map((folders) => ({ folders }));
   const request = { changes, plainEnvironments, dryRun: true, withEffect: true };
-  return (await unless(["index_rebuilding"], client.changeSecrets(request)))?.effect;
+  return (await ignoreErrorCodes(["index_rebuilding"], client.changeSecrets(request)))?.effect;
 }
 
 /** Says what would no longer resolve. If the effect cannot tell, a checked dry run does. */

@@ -7,7 +7,7 @@ import { UsageError } from "../core/errors.ts";
 import type { PlanOptions } from "../core/input.ts";
 import { showProgress, type Output } from "../core/output.ts";
 import { withShares } from "../../features/environments/shared/shares.ts";
-import { unless } from "../../features/environments/shared/read-definitions.ts";
+import { ignoreErrorCodes } from "../../features/environments/shared/read-definitions.ts";
 import { breakIn, consentTo, effectJson, effectOf } from "./effect.ts";
 
 export interface ApplyPlanOptions extends PlanOptions {
@@ -91,7 +91,11 @@ async function check(
   };
   const effect = skipsEffect ? undefined : await effectOf(client, changes);
   const checking = breakIn(client, changes, effect, { check: environments, onProgress });
-  return { batches: length, effect, broken: await unless(["index_rebuilding"], checking) };
+  return {
+    batches: length,
+    effect,
+    broken: await ignoreErrorCodes(["index_rebuilding"], checking),
+  };
 }
 
 export function planLines(

@@ -5,7 +5,7 @@ import type { HoldfastClient } from "../../client/client.ts";
 import type { Definition } from "../../contract/environment-definition.ts";
 import {
   endShare,
-  obsoleteShares,
+  findObsoleteShares,
   planShares,
   shareCommand,
   unshareCommand,
@@ -18,7 +18,7 @@ import { CommandFailure, firstRemedies, isCallError } from "../core/errors.ts";
 import { agrees, mayPrompt } from "../core/input.ts";
 import { printWarning } from "../core/output.ts";
 import { sharedFolderOf } from "../../base/share-holders.ts";
-import type { Subject } from "../../features/environments/shared/read-definitions.ts";
+import type { DefinitionSubject } from "../../features/environments/shared/read-definitions.ts";
 
 /** Each share costs a few calls. */
 const maxOffered = 20;
@@ -92,11 +92,11 @@ export async function shareMissing(
 
 /** Call it after the definition has changed to `after`, or has been deleted. */
 export async function offerToUnshare(
-  { client, home, definition }: Subject & { readonly client: HoldfastClient },
+  { client, home, definition }: DefinitionSubject & { readonly client: HoldfastClient },
   after: Definition | undefined,
   self: Command,
 ): Promise<void> {
-  for (const share of definition ? await obsoleteShares(client, home, definition, after) : []) {
+  for (const share of definition ? await findObsoleteShares(client, home, definition, after) : []) {
     const fact = `${share.source} is still shared with the readers of ${share.folder}, where no environment needs it now.`;
     if (share.mayEnd && mayPrompt(self) && (await agrees(`${fact} End that share?`))) {
       for (const warning of await endShare(client, share)) printWarning(warning, self);
@@ -110,7 +110,7 @@ export async function offerToUnshare(
 }
 
 /** Rethrows an error. A share also gives the writer the right that adding its source needs. */
-export function adviseShare({ home }: Subject): (error: unknown) => never {
+export function adviseShare({ home }: DefinitionSubject): (error: unknown) => never {
   return (error) => {
     const source = isCallError(error) ? error.denial?.needsOn : undefined;
     if (isCallError(error) && source !== undefined && !source.startsWith(home)) {

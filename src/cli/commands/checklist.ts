@@ -4,12 +4,12 @@ import type { Output } from "../core/output.ts";
 import { acceptanceLimits } from "../../contract/limits.ts";
 import { parseAcceptances } from "../../features/incidents/shared/acceptance-file.ts";
 import {
-  tallyOf,
+  formatTally,
   isOpen,
   type Checklist,
-  groupsOf,
+  groupRows,
   isSettled,
-  listOf,
+  formatAcceptanceFile,
 } from "../../features/incidents/shared/checklist.ts";
 import { inFile, readText } from "../core/input.ts";
 import { oneLine } from "../../base/terminal.ts";
@@ -54,7 +54,7 @@ export function withChecklist(
 ): Output {
   const { rows, heading } = checklist;
   const { gaps = [] } = output.verdict ?? {};
-  const open = groupsOf(rows.filter(isOpen)).map(
+  const open = groupRows(rows.filter(isOpen)).map(
     (each) => `${String(each.rows.length).padStart(5)}  ${each.title}`,
   );
   const more = open.splice(maxSummarized).length;
@@ -62,19 +62,19 @@ export function withChecklist(
     "Revoke each open credential at its issuer. Then add --accept NAME, or copy its lines into a file for --accept-file. Acceptances are audited but not stored, so give them with each run.";
   const summary = [
     heading,
-    tallyOf(checklist, gaps),
+    formatTally(checklist, gaps),
     ...open,
     ...(more > 0 ? [`       Further groups: ${more}`] : []),
     ...(open.length > 0 ? [advice] : []),
   ];
   // Only a line that can be accepted is no comment, so any part of the list is a valid file.
-  const list = listOf(checklist, () => true);
+  const list = formatAcceptanceFile(checklist, () => true);
   const text = `${[...summary, ...list].map(oneLine).join("\n")}\n\n`;
   return {
     ...output,
     json: { ...output.json, Checklist: rows, Open: rows.filter(isOpen).length },
     sections: [{ text }, ...(output.sections ?? [])],
-    lastLine: (all) => tallyOf(checklist, all),
+    lastLine: (all) => formatTally(checklist, all),
     isFailure: output.isFailure === true || (strict === true && !isSettled(checklist, gaps)),
   };
 }

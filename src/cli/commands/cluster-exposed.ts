@@ -1,8 +1,8 @@
 // `holdfast cluster exposed`: what remains to be changed after `server restore --new-keys`.
 import type { Command } from "commander";
 import {
-  byCredential,
-  placesIn,
+  groupByCredential,
+  nameMatchingFields,
   unverified,
   type Credential,
 } from "../../features/incidents/shared/credentials.ts";
@@ -79,7 +79,7 @@ function outputOf(report: TheftReport, { failIfAny, strict }: Options, self: Com
     { ...page, exposures: exposures.map((each) => ({ ...each, parts: [] })) },
     { columns: ["Exposures", "Kind", "Name", "Principal", "Active"] },
   );
-  const Credentials = byCredential(exposures).map(rowOf);
+  const Credentials = groupByCredential(exposures).map(rowOf);
   const json = { Count: count, Plain: plain, OtherRegions: others, ...output.json };
   const columns = ["Credentials", "Kind", "StillIn", "Principal", "Active"] as const;
   const Accepted = report.tables[0]?.rows;
@@ -103,7 +103,7 @@ function outputOf(report: TheftReport, { failIfAny, strict }: Options, self: Com
 function rowOf({ digests, holders }: Credential<Exposure>): object {
   const [first] = holders;
   const StillIn = holders.flatMap(({ name = "", parts, isUnverified }) =>
-    isUnverified ? `${name} (${unverified})` : placesIn(name, parts, digests),
+    isUnverified ? `${name} (${unverified})` : nameMatchingFields(name, parts, digests),
   );
   return { Kind: first?.kind, StillIn, Principal: first?.principal, Active: first?.active };
 }

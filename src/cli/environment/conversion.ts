@@ -12,9 +12,9 @@ import { applyChanges, type Change } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";
 import { resolveIn } from "../run/listed-variables.ts";
 import type { FolderProject } from "../run/project-file.ts";
-import { firstDefinitions } from "../../features/environments/shared/plan-definition.ts";
+import { planFirstDefinitions } from "../../features/environments/shared/plan-definition.ts";
 import {
-  definitionsOf,
+  fetchDefinitions,
   emptyDefinition,
 } from "../../features/environments/shared/read-definitions.ts";
 import { Session } from "./session.ts";
@@ -42,7 +42,7 @@ export async function planDefinitions(
 ): Promise<Batch | string> {
   if (defined === undefined) return "The region runs an earlier release.";
   try {
-    const changes = await firstDefinitions(client, wanted);
+    const changes = await planFirstDefinitions(client, wanted);
     if (typeof changes === "string") return changes;
     const effect = await effectOf(client, changes);
     if (!effect) await applyChanges(client, changes, { dryRun: true });
@@ -96,7 +96,7 @@ export async function planConversion(
   }
   const batch = await planDefinitions(application, wanted);
   if (typeof batch === "string") return batch;
-  const all = new Map([...(await definitionsOf(client, {})), ...wanted]);
+  const all = new Map([...(await fetchDefinitions(client, {})), ...wanted]);
   const [changedValues, warnings] = [[] as ChangedValue[], new Set<string>()];
   for (const [name, folders] of Object.entries(project.environments)) {
     const before = await Session.open(client, { name, folders });

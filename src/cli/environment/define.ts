@@ -11,7 +11,7 @@ import {
   type Definition,
 } from "../../contract/environment-definition.ts";
 import {
-  extended,
+  extendDefinition,
   planDefinition,
   planDeletion,
   definitionChange,
@@ -29,7 +29,7 @@ import { offerProposal, propose, sendProposal } from "./propose.ts";
 import { deleteOfflineCopies, openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
 import {
-  sharesAround,
+  describeExistingShares,
   sharesNeededBy,
   withShares,
   type PossibleShare,
@@ -54,7 +54,7 @@ export async function create(name: string, options: DefineOptions, self: Command
   using session = await openEnvironment(await definable(name, "optional"), "write", self);
   const { definition = emptyDefinition } = session;
   const added = await named(options.include, options.use, options.allow);
-  const wanted = await extended(session, definition, added).catch(adviseShare(session));
+  const wanted = await extendDefinition(session, definition, added).catch(adviseShare(session));
   // A repeated command that adds no folder must not change which one wins.
   const { include } = wanted.include.length > definition.include.length ? wanted : definition;
   return await define(session, { ...wanted, include }, options, self);
@@ -84,7 +84,7 @@ export async function update(name: string, options: DefineOptions, self: Command
   }
   return await define(
     session,
-    await extended(session, kept, added).catch(adviseShare(session)),
+    await extendDefinition(session, kept, added).catch(adviseShare(session)),
     options,
     self,
   );
@@ -130,7 +130,7 @@ async function define(
   const { client } = session;
   const warnings = before
     ? []
-    : [...(await olderRegionWarnings(client)), ...(await sharesAround(client, home))];
+    : [...(await olderRegionWarnings(client)), ...(await describeExistingShares(client, home))];
   const submit = async (choices: DefineOptions): Promise<Output> => {
     const { effect } = choices.propose
       ? await sendProposal(session, changes, { dryRun: true, withEffect: true })

@@ -5,7 +5,7 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Definition } from "../../contract/environment-definition.ts";
 import { unlessDenied, UsageError } from "../core/errors.ts";
 import {
-  definitionsOf,
+  fetchDefinitions,
   emptyDefinition,
 } from "../../features/environments/shared/read-definitions.ts";
 import type { Output } from "../core/output.ts";
@@ -36,7 +36,7 @@ export async function list(
 ): Promise<Output> {
   const project = typed === undefined ? (await findFolderProject())?.project : undefined;
   const prefix = project?.version === 3 ? project.application : typed;
-  const found = await definitionsOf(client, { prefix });
+  const found = await fetchDefinitions(client, { prefix });
   if (found.size === 0 && typed !== undefined) {
     await (await import("../guesses/names.ts")).warnIfMistyped(client, typed, self);
   }
@@ -49,6 +49,6 @@ export async function list(
 export async function show(name: string, self: Command): Promise<Output> {
   using session = await openEnvironment(await definable(name, "required"), "read", self);
   const { client, home, definition = emptyDefinition } = session;
-  const others = await unlessDenied(definitionsOf(client, { source: home }));
+  const others = await unlessDenied(fetchDefinitions(client, { source: home }));
   return { json: { ...viewOf(home, definition), IncludedBy: others && [...others.keys()] } };
 }

@@ -8,7 +8,7 @@ import { oneLine } from "../../base/terminal.ts";
 import { maxFileBytes, readTextFile } from "../../base/text-file.ts";
 import { writeWholeFile } from "../../base/whole-file.ts";
 import { isVariableName } from "../../features/environments/shared/changes.ts";
-import { originOf, type Variable } from "../../features/environments/shared/variables.ts";
+import { formatOrigin, type Variable } from "../../features/environments/shared/variables.ts";
 import { profilesPath } from "../core/profiles.ts";
 import { labelOf } from "../run/project.ts";
 import type { Session } from "./session.ts";
@@ -68,7 +68,7 @@ function remarks(lines: readonly string[]): string {
 
 function noteOn(variable: Variable, { home }: Session, value: string | undefined): string {
   const { name, secret, prefix, rivals } = variable;
-  const origins = [...rivals, variable].map(originOf).join(" and ");
+  const origins = [...rivals, variable].map(formatOrigin).join(" and ");
   if (value === undefined) {
     return remarks([
       `${name}, from ${origins}, cannot be shown, and stays unless you set it here.`,

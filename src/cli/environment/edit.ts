@@ -5,11 +5,11 @@ import { printErr } from "../../base/terminal.ts";
 import { decodeText, readFailure, TextError } from "../../base/text-file.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { isSameContent, type Wanted } from "../../features/environments/shared/changes.ts";
-import { unless } from "../../features/environments/shared/read-definitions.ts";
+import { ignoreErrorCodes } from "../../features/environments/shared/read-definitions.ts";
 import {
-  lossIn,
-  renamedFrom,
-  strandedOverrides,
+  findLostProtection,
+  prepareRename,
+  warnOfStrandedOverrides,
 } from "../../features/environments/shared/carried-settings.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { CommandFailure, reportFailure, SilentExit, UsageError } from "../core/errors.ts";
@@ -130,12 +130,14 @@ async function protectRenamed(session: Session, wanted: Map<string, Wanted>): Pr
     };
     const existing = session.variables.get(name);
     const gone = former.find((each) => wanted.get(each.name)?.value === undefined);
-    const notes = gone ? await strandedOverrides(session.client, session.home, gone.name) : [];
+    const notes = gone
+      ? await warnOfStrandedOverrides(session.client, session.home, gone.name)
+      : [];
     if (existing?.prefix === session.home) {
       // If every variable keeps its name, as in a key rollover, the right to write is enough.
-      const loss = await unless(
+      const loss = await ignoreErrorCodes(
         gone ? [] : ["access_denied"],
-        lossIn(session.client, existing, former),
+        findLostProtection(session.client, existing, former),
       );
       if (loss !== undefined) {
         reject(
@@ -145,7 +147,7 @@ async function protectRenamed(session: Session, wanted: Map<string, Wanted>): Pr
       wanted.set(name, { value, notes });
       continue;
     }
-    const wish = await renamedFrom(session.client, former);
+    const wish = await prepareRename(session.client, former);
     if ("reason" in wish) reject(wish.reason);
     else wanted.set(name, { ...wish, value, notes: [...(wish.notes ?? []), ...notes] });
   }

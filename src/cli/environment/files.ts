@@ -8,7 +8,7 @@ import { TextError } from "../../base/text.ts";
 import type { Step } from "../../features/environments/shared/changes.ts";
 import {
   isGuardedInEnvironment,
-  powerOf,
+  describeWhatItControls,
 } from "../../features/environments/shared/guarded-names.ts";
 import {
   importedDotenv,
@@ -23,7 +23,7 @@ import { regionEnd, type End } from "../core/ends.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
-import { overrideSources } from "../../features/environments/shared/binding.ts";
+import { overrideVariable } from "../../features/environments/shared/binding.ts";
 import { labelOf, type Environment } from "../run/project.ts";
 import { exportFile, type ExportFileOptions } from "../transfer/export-file.ts";
 import { parseFile, type FileOptions } from "../transfer/files.ts";
@@ -153,7 +153,7 @@ async function withExistingKept(
   }
   await session.read(all.keys());
   for (const variable of present) {
-    overrideSources(variable, [all.get(variable.name)?.expected ?? ""], session.resolver);
+    overrideVariable(variable, [all.get(variable.name)?.expected ?? ""], session.resolver);
   }
   for (const [name, each] of all) {
     const variable = session.variables.get(name);
@@ -235,7 +235,9 @@ export async function exportEnvironment(
     const outcome = await session.outcome(variable);
     if ("reason" in outcome) leaveOut(name, outcome.reason);
     else fields.set(name, valueAsJson(textOf(outcome) ?? outcome));
-    if (isGuardedInEnvironment(name)) contents.report("note", name, `it controls ${powerOf(name)}`);
+    if (isGuardedInEnvironment(name)) {
+      contents.report("note", name, `it controls ${describeWhatItControls(name)}`);
+    }
   }
   for (const notice of session.resolver.expiryNotices) printWarning(notice, self);
   const name = session.home.replace(/\/$/, "");

@@ -1,7 +1,7 @@
 // `access grant` and `access revoke`, with the sources of the environments in their folders.
 import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
-import { environmentInside, grantTarget } from "../../features/environments/shared/shares.ts";
+import { findNestedEnvironment, grantTarget } from "../../features/environments/shared/shares.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { folderOfReaders } from "../../base/share-holders.ts";
 import type { PutGrantResponse } from "../../generated/public-contract.ts";
@@ -176,7 +176,7 @@ class Granting {
   }
 
   async #obstacleTo(source: string, granted: string): Promise<string | undefined> {
-    const inner = await environmentInside(this.#client, source, granted);
+    const inner = await findNestedEnvironment(this.#client, source, granted);
     if (inner !== undefined) {
       return `it contains the environment ${inner}. Grant it separately if the holder may read that too.`;
     }

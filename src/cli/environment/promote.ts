@@ -7,10 +7,10 @@ import {
   type Wanted,
 } from "../../features/environments/shared/changes.ts";
 import { referencesInto } from "../../features/environments/shared/links.ts";
-import { promoted } from "../../features/environments/shared/promotion.ts";
+import { preparePromotion } from "../../features/environments/shared/promotion.ts";
 import {
   isSetting,
-  originOf,
+  formatOrigin,
   type Variable,
 } from "../../features/environments/shared/variables.ts";
 import type { DiffOptions } from "../changes/compare.ts";
@@ -92,7 +92,7 @@ async function copiesOf(
     if (source.unreadable.has(secret.name)) await source.resolve(variable);
     const wish = source.inherits(name)
       ? { reason: notOwn(variable) }
-      : promoted(variable, source.home);
+      : preparePromotion(variable, source.home);
     if ("reason" in wish) refused.push({ name, action: "cannot", notes: [wish.reason] });
     else wanted.set(name, wish);
   }
@@ -100,7 +100,7 @@ async function copiesOf(
 }
 
 function notOwn(variable: Variable): string {
-  return `it is inherited from ${originOf(variable)}, and a promotion copies only an environment's own variables`;
+  return `it is inherited from ${formatOrigin(variable)}, and a promotion copies only an environment's own variables`;
 }
 
 /** What the source's other folders mean for the promotion of this variable. */
@@ -114,7 +114,7 @@ function warningsOn(variable: Variable, source: Session, target: Session): reado
     .flatMap(({ prefix }) => (typeof value === "string" ? referencesInto(value, prefix) : []));
   return [
     variable.prefix !== source.home &&
-      `${name} comes from ${originOf(variable)}. A copy in ${target.home} hides the value of any shared folder.`,
+      `${name} comes from ${formatOrigin(variable)}. A copy in ${target.home} hides the value of any shared folder.`,
     kept.length > 0 &&
       `In ${target.environment.name}, ${name} would still refer to ${kept.join(", ")}.`,
   ].flatMap((warning) => (warning === false ? [] : `${warning} ${setupAdvice}`));

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import {
-  rotationPlan,
+  planRotation,
   type RotationChoices,
   type RotationPlan,
 } from "../../features/rotation/shared/rotation-setup.ts";
@@ -61,7 +61,7 @@ export async function setUpRotation(
     const text = [...planned, ...found].join("\n");
     return { json: { ...json, Scheduled: false, ...resultJson(checked) }, text, isFailure: true };
   }
-  const hasWork = plan.days !== undefined || rows.length + plan.ofLogin.length > 0;
+  const hasWork = plan.days !== undefined || rows.length + plan.loginChanges.length > 0;
   const { shares, lines } = await consentTo(
     client,
     {
@@ -83,7 +83,7 @@ export async function setUpRotation(
   if (lines.length > 0) printErr(`${lines.join("\n")}\n`);
   const result = await setUp(plan, {
     change: (changes) =>
-      withShares(client, changes.at(-1) === plan.ofVariables.at(-1) ? shares : [], () =>
+      withShares(client, changes.at(-1) === plan.variableChanges.at(-1) ? shares : [], () =>
         applyChanges(client, changes),
       ),
     check,
@@ -119,8 +119,8 @@ async function planOf(
 ): Promise<{ readonly plan: RotationPlan; readonly effect: BatchEffect | undefined }> {
   let effect: BatchEffect | undefined;
   const own = session.folders.map(({ prefix }) => prefix).join();
-  const plan = await rotationPlan(await sourcesOf(session), name, choices, {
-    reader: session.client,
+  const plan = await planRotation(await sourcesOf(session), name, choices, {
+    client: session.client,
     lists: (await listsAround(session)).filter((list) => list.join() !== own),
     async dryRun(changes, login) {
       let hidden = 0;
@@ -189,10 +189,10 @@ function resultLines({ outcome, findings, risks }: SetupResult): string[] {
   return [...lines, ...endings[outcome]].map(oneLine);
 }
 
-function scheduledLines({ login, ofVariables, undo, isRotated }: RotationPlan): string[] {
+function scheduledLines({ login, variableChanges, undo, isRotated }: RotationPlan): string[] {
   const commands = [
     commandLine("rotation cancel", login),
-    ...ofVariables.map(({ name, expectedVersionId: to }) =>
+    ...variableChanges.map(({ name, expectedVersionId: to }) =>
       commandLine("secret rollback", name, { to }),
     ),
     ...(undo.action === "delete" ? [commandLine("secret delete", login)] : []),

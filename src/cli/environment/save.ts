@@ -5,7 +5,7 @@ import { secretNameIn } from "../../base/arn.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { batchLimits } from "../../contract/batch-limits.ts";
 import {
-  changesFor,
+  planVariableChanges,
   type Plan,
   type Step,
   type Wanted,
@@ -19,7 +19,7 @@ import {
 } from "../../features/environments/shared/outside.ts";
 import {
   isSetting as holdsSetting,
-  originOf,
+  formatOrigin,
 } from "../../features/environments/shared/variables.ts";
 import { absoluteId, folderOf } from "../../contract/references.ts";
 import { planLines } from "../changes/plan.ts";
@@ -71,7 +71,7 @@ async function planned(
   const checks = [{ action: "secretsmanager:TagResource", resource }];
   const marksSettings =
     isProposed ?? (await session.client.checkPermissions({ checks })).allowed[0] === true;
-  const plan = changesFor(session.folders, wanted, { marksSettings, kmsKeyId, force });
+  const plan = planVariableChanges(session.folders, wanted, { marksSettings, kmsKeyId, force });
   const prefixes = session.folders.map(({ prefix }) => prefix);
   const ids = force
     ? []
@@ -338,7 +338,7 @@ function remedyFor(session: Session, { name, obstacle, source }: Step, choices: 
     key === undefined || key === "password"
       ? commandLine("secret rotate", secret.name)
       : commandLine("secret set", secret.name, key);
-  return `Change ${originOf(source)} with "${change}", or override it for yourself with ${quotedCommand("run", { set: "NAME=VALUE" })}.`;
+  return `Change ${formatOrigin(source)} with "${change}", or override it for yourself with ${quotedCommand("run", { set: "NAME=VALUE" })}.`;
 }
 
 function warnOfOverrides({ environment }: Session, steps: readonly Step[], self: Command): void {

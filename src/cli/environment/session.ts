@@ -6,7 +6,7 @@ import { Resolver } from "../../client/resolver.ts";
 import {
   hasVariables,
   identifier,
-  isClosed,
+  hasUnreadVariables,
   isNamedByValue,
   variablesOf,
   type FolderSecret,
@@ -211,7 +211,7 @@ export class Session implements Disposable {
   likelySourceOf(name: string): string | undefined {
     return this.folders.at(-1)?.secrets.find((each) => {
       const word = identifier(each.name.slice(this.home.length).toUpperCase());
-      return isClosed(this.home, each) && `${name}_`.startsWith(`${word}_`);
+      return hasUnreadVariables(this.home, each) && `${name}_`.startsWith(`${word}_`);
     })?.name;
   }
 

@@ -37,7 +37,7 @@ import {
 } from "./conversion.ts";
 import { offerToIgnoreOverrides } from "./gitignore.ts";
 import {
-  definitionsOf,
+  fetchDefinitions,
   emptyDefinition,
 } from "../../features/environments/shared/read-definitions.ts";
 import { namesIn } from "../core/list-definitions.ts";
@@ -66,7 +66,7 @@ export async function setup(
   if (prefix === undefined) {
     throw new UsageError(`Expected an application's folder, such as shop; ${folderRule}`);
   }
-  const defined = await definitionsOf(client, { prefix }).catch((error: unknown) => {
+  const defined = await fetchDefinitions(client, { prefix }).catch((error: unknown) => {
     const isOlder =
       isCallError(error) && ["unknown_operation", "operation_unimplemented"].includes(error.code);
     if (!isOlder) throw error;

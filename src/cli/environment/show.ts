@@ -6,14 +6,14 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { isGuardedInEnvironment } from "../../features/environments/shared/guarded-names.ts";
 import {
   isSetting,
-  originOf,
+  formatOrigin,
   type Variable,
 } from "../../features/environments/shared/variables.ts";
 import { inFolder, type Template } from "../../contract/references.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
 import { embedded, type EnvFile } from "../run/environment.ts";
-import { overrideSources } from "../../features/environments/shared/binding.ts";
+import { overrideVariable } from "../../features/environments/shared/binding.ts";
 import { environmentOf, labelOf, type Environment } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
@@ -29,7 +29,7 @@ function applyOverrides(session: Session, { file, variables }: EnvFile): Map<str
   for (const entry of Object.entries(variables)) {
     const template = inFolder(embedded(entry, `"${file}"`).template, session.home);
     const variable = session.variables.get(entry[0]);
-    if (variable !== undefined) overrideSources(variable, template, session.resolver);
+    if (variable !== undefined) overrideVariable(variable, template, session.resolver);
     overrides.set(entry[0], template);
   }
   return overrides;
@@ -47,7 +47,7 @@ export async function get(
   using session = await openEnvironment({ ...environment, ...only, needs }, "read", self);
   const overrides = applyOverrides(session, { file, variables });
   const own = overrides.get(name);
-  const Origin = own === undefined ? originOf(session.require(name)) : file;
+  const Origin = own === undefined ? formatOrigin(session.require(name)) : file;
   // A value that the caller cannot see might cover this one.
   const isCertain = Origin.startsWith(session.home) && session.fallback === undefined;
   if (own === undefined && !isCertain) session.warnOfGaps(self);
@@ -181,7 +181,7 @@ function rowOf(variable: Variable, { unreadable }: Session): Row {
   const notes = [
     secret.isRotated === true && "rotated",
     unreadable.has(secret.name) && "unreadable",
-    rivals.length > 0 && `collides with ${rivals.map(originOf).join(", ")}`,
+    rivals.length > 0 && `collides with ${rivals.map(formatOrigin).join(", ")}`,
     isGuardedInEnvironment(name) && "guarded",
   ];
   const Setting = isSetting(variable);
@@ -189,9 +189,9 @@ function rowOf(variable: Variable, { unreadable }: Session): Row {
     Name: name,
     Setting,
     Value: Setting && typeof value === "string" ? value : undefined,
-    Origin: originOf(variable),
+    Origin: formatOrigin(variable),
     Note: notes.filter(Boolean).join("; ") || undefined,
-    Hides: hidden.length > 0 ? hidden.map(originOf) : undefined,
+    Hides: hidden.length > 0 ? hidden.map(formatOrigin) : undefined,
   };
 }
 

@@ -3,7 +3,7 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Plan } from "../../features/environments/shared/changes.ts";
 import { definitionName, definitionText } from "../../contract/environment-definition.ts";
 import { isCallError } from "../core/errors.ts";
-import { foldersWith } from "../../features/environments/shared/read-definitions.ts";
+import { findEnvironmentFolders } from "../../features/environments/shared/read-definitions.ts";
 import type { Session } from "./session.ts";
 
 /** Each costs a dry run. */
@@ -46,7 +46,9 @@ export async function missingDefinition({
   variables,
 }: Session): Promise<readonly string[]> {
   if (!isBareFolder || !isUpgraded || variables.size > 0) return [];
-  const others = await foldersWith(client, { prefix: home.slice(0, home.indexOf("/") + 1) });
+  const others = await findEnvironmentFolders(client, {
+    prefix: home.slice(0, home.indexOf("/") + 1),
+  });
   if (others.length === 0 || others.some((each) => home.startsWith(each))) return [];
   return [
     `${home} has no definition in this region, so it inherits nothing and other clients cannot read it as one. If it is an environment, run ${quotedCommand("env create", home)}.`,

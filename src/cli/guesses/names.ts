@@ -10,7 +10,7 @@ import { knownHolders, namesOfKind } from "../core/bare-names.ts";
 import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, isSettingsError } from "../core/errors.ts";
 import { environmentOf, findFolderProject } from "../run/project.ts";
-import { definitionsOf } from "../../features/environments/shared/read-definitions.ts";
+import { fetchDefinitions } from "../../features/environments/shared/read-definitions.ts";
 import { usualEnvironments } from "../../features/environments/shared/stages.ts";
 import { namesIn } from "../core/list-definitions.ts";
 import { printWarning } from "../core/output.ts";
@@ -150,7 +150,7 @@ export async function projectEnvironments(client: HoldfastClient): Promise<Map<s
     return new Map(entries.map(([name, folders]) => [name, folders.at(-1) ?? ""]));
   }
   const { application: prefix } = project;
-  const defined = await definitionsOf(client, { prefix }).catch((error: unknown) => {
+  const defined = await fetchDefinitions(client, { prefix }).catch((error: unknown) => {
     if (!isCallError(error)) throw error;
   });
   return new Map(namesIn(prefix, defined?.keys() ?? []).map((name) => [name, `${prefix}${name}/`]));

@@ -6,7 +6,10 @@ import { DialectError, parseDotenv, parseOwnDotenv } from "../../base/dotenv.ts"
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { maxFileBytes, TextError } from "../../base/text-file.ts";
 import { withoutOwnCredentials } from "../../client/environment.ts";
-import { isReservedInProject, powerOf } from "../../features/environments/shared/guarded-names.ts";
+import {
+  isReservedInProject,
+  describeWhatItControls,
+} from "../../features/environments/shared/guarded-names.ts";
 import { UsageError } from "../core/errors.ts";
 import { inFile, readText } from "../core/input.ts";
 import { embedded, type EnvFile, type Variables } from "./environment.ts";
@@ -46,7 +49,7 @@ export function projectOverrides(environment: Environment, choices: FileChoices)
     const [name] = entry;
     const { template } = embedded(entry, `"${path}"`);
     const problem = isReservedInProject(name)
-      ? `controls ${powerOf(name)}`
+      ? `controls ${describeWhatItControls(name)}`
       : template.length > 1 &&
         template.some((part) => typeof part !== "string") &&
         "has a reference inside other text";

@@ -6,7 +6,7 @@ import {
   controlsLoading,
   isGuardedInEnvironment,
   isReservedInProject,
-  powerOf,
+  describeWhatItControls,
 } from "../../features/environments/shared/guarded-names.ts";
 import {
   inFolder,
@@ -21,7 +21,7 @@ import {
 import { maxEnvironmentBytes } from "../../features/environments/shared/variables.ts";
 import type { Resolver } from "../../client/resolver.ts";
 import type { KeyValue } from "../core/command.ts";
-import { overrideSources, referenceTo } from "../../features/environments/shared/binding.ts";
+import { overrideVariable, referenceTo } from "../../features/environments/shared/binding.ts";
 import {
   coveringRisk,
   environmentVariables,
@@ -113,7 +113,7 @@ export async function buildEnvironment(
     const own = chosen.get(name) ?? overrides.get(name);
     if (own !== undefined && !overrides.has(name)) overrides.set(name, own);
     if (own === undefined) chosen.set(name, harmless(name, referenceTo(variable)));
-    else overrideSources(variable, overrides.get(name)?.template ?? [], resolver);
+    else overrideVariable(variable, overrides.get(name)?.template ?? [], resolver);
   }
   applyOverrides(chosen, overrides, layers, resolver);
   for (const entry of Object.entries(withoutOwnCredentials(sources.inherited, sources.tokens))) {
@@ -132,7 +132,7 @@ function harmless(name: string, reference: Reference): Variable {
   const origin = nameOf(reference);
   if (!isGuardedInEnvironment(name)) return { name, template: [reference], origin };
   throw new ResolveError(
-    `${origin} would set ${name}, which controls ${powerOf(name)}. ` +
+    `${origin} would set ${name}, which controls ${describeWhatItControls(name)}. ` +
       `To allow that, add --env '${name}=${origin}'; or remove it with ${quotedCommand("unset", name)}`,
   );
 }
@@ -173,7 +173,7 @@ function requireHarmless({ name, origin }: Variable, { project }: Sources): void
   const hasProject = project !== undefined;
   if (!(hasProject ? isReservedInProject(name) : controlsLoading(name))) return;
   throw new ResolveError(
-    `${origin} would set ${name}, which controls ${powerOf(name)}. ` +
+    `${origin} would set ${name}, which controls ${describeWhatItControls(name)}. ` +
       `To allow that, ${hasProject ? "name the --environment and " : ""}add --env '${name}=${origin}'`,
   );
 }

@@ -1,12 +1,16 @@
 // The variables that `holdfast run` takes from an environment, from --from and from --from-prefix.
 import type { Resolver } from "../../client/resolver.ts";
-import { bindingOf, isUsable, winnersOf } from "../../features/environments/shared/binding.ts";
+import {
+  bindingOf,
+  mayReferOutside,
+  winnersOf,
+} from "../../features/environments/shared/binding.ts";
 import {
   hasVariables,
   identifier,
   isNamedByValue,
-  originOf,
-  sourcesIn,
+  formatOrigin,
+  originsIn,
   variablesOf,
   type Folder,
   type FolderSecret,
@@ -93,13 +97,13 @@ export function resolveIn(
           (each.key === undefined || String(each.value).includes(origin)),
       );
       warn(
-        `${user?.name ?? from} is built from ${origin}, although ${originOf(winner)} overrides that. ${setupAdvice}`,
+        `${user?.name ?? from} is built from ${origin}, although ${formatOrigin(winner)} overrides that. ${setupAdvice}`,
       );
     }
     if (!reached.has(from) || members.has(name)) return;
     reached.add(name);
     const isInside = !definition && folders.some((folder) => name.startsWith(folder.prefix));
-    if (isInside || isUsable(folders, name, from)) return;
+    if (isInside || mayReferOutside(folders, name, from)) return;
     const remedy = ` Other clients cannot read it until you run ${quotedCommand("env update", prefix, { use: name })}.`;
     warn(`${from} refers to ${name}, which is outside the environment.${definition ? remedy : ""}`);
   };
@@ -144,7 +148,7 @@ export async function keyVariables(
       continue;
     }
     const secret = await resolver.content(reference);
-    const sources = sourcesIn(prefix, secret, "keys");
+    const sources = originsIn(prefix, secret, "keys");
     const surprise = surpriseIn(prefix, secret, sources[0]?.key);
     if (surprise !== undefined) warn(surprise);
     for (const { name, key } of sources) {

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { textIfRegular } from "../../base/followed-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { unlessDenied } from "../core/errors.ts";
-import { definitionsOf } from "../../features/environments/shared/read-definitions.ts";
+import { fetchDefinitions } from "../../features/environments/shared/read-definitions.ts";
 import { soleReference } from "../run/environment.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { messageOf } from "../../base/errors.ts";
@@ -55,7 +55,7 @@ export async function scopeOf(client: HoldfastClient, file: string): Promise<Sco
   const { project } = (await findProject(file)) ?? {};
   if (project?.version === 3) {
     const { application, overrides } = project;
-    const defined = await unlessDenied(definitionsOf(client, { prefix: application }));
+    const defined = await unlessDenied(fetchDefinitions(client, { prefix: application }));
     const outside = (field: "include" | "uses"): string[] =>
       [...new Set([...(defined?.values() ?? [])].flatMap((each) => each[field]))].filter(
         (name) => !name.startsWith(application),

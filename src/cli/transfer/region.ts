@@ -32,7 +32,7 @@ import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
 import {
   definitionTag,
   isMarkedAsDefinition,
-  sourcesIn,
+  definitionSources,
 } from "../../contract/environment-definition.ts";
 import { secretLabel } from "../../contract/errors/error-row.ts";
 
@@ -91,7 +91,7 @@ export class RegionDestination implements Destination {
     const wanted = currentOf(secret);
     const checks = { value: wanted === undefined || hasValue(current, wanted) };
     // The file may be staging's, and the destination production.
-    if (!checks.value && sourcesIn(secret.name, current?.secretString) !== undefined) {
+    if (!checks.value && definitionSources(secret.name, current?.secretString) !== undefined) {
       return {
         state: "invalid",
         reason: 'it would change what an environment inherits; see "env update"',
@@ -217,7 +217,7 @@ export class RegionDestination implements Destination {
 
 /** A file has no tags, and without its tag an exported definition would become variables. */
 function withDefinitionTag({ secret, notes }: Fitted): Fitted {
-  const sources = sourcesIn(secret.name, currentOf(secret)?.value);
+  const sources = definitionSources(secret.name, currentOf(secret)?.value);
   if (sources === undefined) return { secret, notes };
   const reads = sources.length === 0 ? "" : ` that reads ${sources.join(", ")}`;
   return {

@@ -5,15 +5,15 @@ import FormField from "@cloudscape-design/components/form-field";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState, type ComponentProps, type ReactNode } from "react";
 import {
-  extended,
-  firstDefinitions,
+  extendDefinition,
+  planFirstDefinitions,
   planDefinition,
   planDeletion,
   type DefinitionPlan,
 } from "../../features/environments/shared/plan-definition.ts";
 import {
   emptyDefinition,
-  type Subject,
+  type DefinitionSubject,
 } from "../../features/environments/shared/read-definitions.ts";
 import { defaultOffline, usualEnvironments } from "../../features/environments/shared/stages.ts";
 import {
@@ -25,8 +25,8 @@ import { effectRows, sharesToOffer } from "../../features/environments/shared/ef
 import { foldersIn, type LoadedFolder } from "../../features/environments/shared/load.ts";
 import {
   endShare,
-  obsoleteShares,
-  sharesAround,
+  findObsoleteShares,
+  describeExistingShares,
   unshareCommand,
 } from "../../features/environments/shared/shares.ts";
 import { variablesOf } from "../../features/environments/shared/variables.ts";
@@ -45,7 +45,7 @@ import { folderProblem } from "./name-button.tsx";
 
 interface ShareChanges {
   /** The shares that the environment will no longer need. */
-  readonly obsolete?: Awaited<ReturnType<typeof obsoleteShares>>;
+  readonly obsolete?: Awaited<ReturnType<typeof findObsoleteShares>>;
 }
 
 interface Plan extends Pick<DefinitionPlan, "changes" | "remarks">, ShareChanges {
@@ -164,7 +164,7 @@ function PlanDialog({ input, plan, children, ...dialog }: PlanProps): ReactNode 
   );
 }
 
-function subjectOf(folder: LoadedFolder): Subject {
+function subjectOf(folder: LoadedFolder): DefinitionSubject {
   const { prefix: home, definition } = folder;
   return { client: reader, home, definition, folders: [folder], variables: variablesOf([folder]) };
 }
@@ -190,8 +190,8 @@ export function ApplicationDialog(props: {
       (name) =>
         [`${folder}${name}/`, { ...emptyDefinition, offline: defaultOffline(name) }] as const,
     );
-    const changes = await firstDefinitions(reader, new Map(wanted));
-    const around = await Promise.all(wanted.map(([home]) => sharesAround(sharer, home)));
+    const changes = await planFirstDefinitions(reader, new Map(wanted));
+    const around = await Promise.all(wanted.map(([home]) => describeExistingShares(sharer, home)));
     const isPlain = typeof changes === "string";
     return {
       changes: isPlain ? [] : changes,
@@ -253,7 +253,7 @@ async function planOf(target: DefineProps["target"], form: Form): Promise<Plan |
     include: form.kept,
     offline: unlessEmpty(form.offline),
   };
-  const wanted = await extended(subject, kept, { ...emptyDefinition, include });
+  const wanted = await extendDefinition(subject, kept, { ...emptyDefinition, include });
   const text = definitionText(wanted);
   const problem = parseDefinition(home, text);
   if (typeof problem === "string") return `Cannot define ${home}: ${problem}.`;
@@ -265,7 +265,7 @@ async function planOf(target: DefineProps["target"], form: Form): Promise<Plan |
 }
 
 async function planWithShares(
-  subject: Subject,
+  subject: DefinitionSubject,
   wanted: Definition,
 ): Promise<Omit<Plan, "success">> {
   const { home, definition } = subject;
@@ -274,9 +274,9 @@ async function planWithShares(
     ? {
         changes,
         remarks,
-        obsolete: await obsoleteShares(sharer, home, definition, wanted),
+        obsolete: await findObsoleteShares(sharer, home, definition, wanted),
       }
-    : { changes, remarks: [...remarks, ...(await sharesAround(sharer, home))] };
+    : { changes, remarks: [...remarks, ...(await describeExistingShares(sharer, home))] };
 }
 
 export function DefineDialog({ target, base, offered, onClose }: DefineProps): ReactNode {
@@ -378,7 +378,7 @@ export function DeleteDialog(props: {
       input={prefix}
       plan={async () => ({
         ...plan,
-        obsolete: await obsoleteShares(sharer, prefix, definition, undefined),
+        obsolete: await findObsoleteShares(sharer, prefix, definition, undefined),
       })}
       onDismiss={props.onClose}
     >

@@ -2,7 +2,7 @@
 import Button from "@cloudscape-design/components/button";
 import type { ReactNode } from "react";
 import { useNavigate } from "react-router";
-import { originOf } from "../../features/environments/shared/variables.ts";
+import { formatOrigin } from "../../features/environments/shared/variables.ts";
 import { principalOf } from "../ui/principal.tsx";
 import { folderPath } from "../ui/folders.ts";
 import { Time } from "../ui/time.tsx";
@@ -48,7 +48,7 @@ export function Details({ sheet, prefix, name, source, overrides, ...cell }: Pro
       </div>
       {source !== undefined && (
         <>
-          <div>Inherited from {originOf(variable)}</div>
+          <div>Inherited from {formatOrigin(variable)}</div>
           <div className="row">
             {cell.mayEdit && action("Override here", cell.onOverride)}
             {action("Edit at the source", editSource)}

@@ -7,7 +7,7 @@ import { useQueries } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { batchLimits } from "../../contract/batch-limits.ts";
 import {
-  changesFor,
+  planVariableChanges,
   withoutGuarded,
   type Plan,
   type Step,
@@ -55,7 +55,7 @@ function planOf(
     return [name, mayChange ? edit : { ...edit, reason: lost }];
   });
   const wanted = new Map(all.filter(([, { reason }]) => reason === undefined));
-  const { steps, changes } = changesFor([...side.included, side], wanted, {
+  const { steps, changes } = planVariableChanges([...side.included, side], wanted, {
     marksSettings: may.tag || isProposed(side),
   });
   const refused = all.flatMap(([name, { reason }]): Step[] =>

@@ -4,7 +4,7 @@ import Button from "@cloudscape-design/components/button";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import { useState, type ReactNode } from "react";
 import type { Plan } from "../../features/environments/shared/changes.ts";
-import { hasVariables, isClosed } from "../../features/environments/shared/variables.ts";
+import { hasVariables, hasUnreadVariables } from "../../features/environments/shared/variables.ts";
 import { plural } from "../ui/time.tsx";
 import { isProposed, stampOf, type Sheet, type Side } from "./sheet.ts";
 
@@ -28,7 +28,7 @@ function unreadIn(plan: Plan & Side): string[] {
     .filter(
       (secret) => hasVariables(secret) && secret.value === undefined && !removed.includes(secret),
     )
-    .filter((secret) => creates && isClosed(prefix, secret))
+    .filter((secret) => creates && hasUnreadVariables(prefix, secret))
     .map(({ name }) => name);
 }
 

@@ -3,7 +3,7 @@ import Alert from "@cloudscape-design/components/alert";
 import { useEffect, useMemo, useState, type ReactNode } from "react";
 import { engineNames, engineOf } from "../../features/environments/shared/engines.ts";
 import {
-  rotationPlan,
+  planRotation,
   type RotationChoices,
   type RotationPlan,
 } from "../../features/rotation/shared/rotation-setup.ts";
@@ -93,7 +93,9 @@ export function RotateDialog({ prefix, name, onClose }: Props): ReactNode {
   }, [reader, prefix, name, days, superuser, engine, trust, withoutTls, sameServer, accept]);
   const planned = usePlan(request);
   const { plan: ready, error } = planned ?? {};
-  const effect = useBatchEffect({ changes: ready ? [...ready.ofLogin, ...ready.ofVariables] : [] });
+  const effect = useBatchEffect({
+    changes: ready ? [...ready.loginChanges, ...ready.variableChanges] : [],
+  });
   return (
     <Dialog
       title={`Rotate ${prefix}${name}`}
@@ -160,8 +162,8 @@ async function planFor({ reader, prefix, name, choices }: PlanRequest): Promise<
     throw new SetupRejected(problem, "Ask someone who may read them all.");
   }
   const { isUpgraded } = await reader.getEnvironment({ ...target, view: "secrets" });
-  return rotationPlan(sources, name, choices, {
-    reader,
+  return planRotation(sources, name, choices, {
+    client: reader,
     lists: [],
     async dryRun(changes) {
       const request = { changes, dryRun: true, checkEnvironments: isUpgraded };
@@ -209,7 +211,7 @@ function useSetup(onDone: () => void, onFailed: () => void) {
       change: (changes) => {
         const write = () => call("ChangeSecrets", { changes });
         // Readers need the login only once the variables refer to it.
-        return changes.at(-1) === plan.ofVariables.at(-1) ? effect.apply(write) : write();
+        return changes.at(-1) === plan.variableChanges.at(-1) ? effect.apply(write) : write();
       },
       check: (request) => call("CheckRotation", request),
       schedule: (request) =>

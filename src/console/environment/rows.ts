@@ -6,7 +6,7 @@ import { referencesIn } from "../../features/environments/shared/links.ts";
 import { looksLikeSetting } from "../../contract/obvious-settings.ts";
 import {
   hasVariables,
-  isClosed,
+  hasUnreadVariables,
   isNamedByValue,
   isSetting,
   type Content,
@@ -78,7 +78,7 @@ function membersOf(side: Side): ReadonlyMap<string, Member> {
   const all = [...side.included, side].flatMap(({ prefix, secrets }) =>
     secrets
       .filter(({ isDeleted }) => isDeleted !== true)
-      .map((secret) => ({ prefix, secret, isUnread: isClosed(prefix, secret) })),
+      .map((secret) => ({ prefix, secret, isUnread: hasUnreadVariables(prefix, secret) })),
   );
   all.sort((one, other) => Number(one.isUnread) - Number(other.isUnread));
   return new Map(all.map((each) => [suffixOf(each), each]));

@@ -1,10 +1,10 @@
 // The state of a grid: the values that were read, those that are revealed, and the staged edits.
 // It lives as long as its page, and is in no cache.
 import { isSameContent, type Wanted } from "../../features/environments/shared/changes.ts";
-import { promoted } from "../../features/environments/shared/promotion.ts";
+import { preparePromotion } from "../../features/environments/shared/promotion.ts";
 import {
-  renamedFrom,
-  strandedOverrides,
+  prepareRename,
+  warnOfStrandedOverrides,
   type Describer,
 } from "../../features/environments/shared/carried-settings.ts";
 import { resultsOf, type Result } from "../../features/environments/shared/results.ts";
@@ -84,10 +84,10 @@ const describer: Describer = {
 };
 
 async function renamed(own: Result, sides: readonly Side[]): Promise<Partial<Edit>> {
-  const wish = await renamedFrom(describer, [own]);
+  const wish = await prepareRename(describer, [own]);
   if ("reason" in wish) return wish;
   const prefixes = sides.map(({ prefix }) => prefix);
-  const stranded = await strandedOverrides(reader, own.prefix, own.name, prefixes);
+  const stranded = await warnOfStrandedOverrides(reader, own.prefix, own.name, prefixes);
   return { ...wish, notes: [...stranded, ...(wish.notes ?? [])] };
 }
 
@@ -269,7 +269,10 @@ export class Sheet {
       const isMissing = edit === undefined ? stored === undefined : edit.value === undefined;
       const wish = isMissing
         ? { reason: `${lastPart(from)} ${lack}` }
-        : promoted(edit ? { ...source, secret: { ...source.secret, mark: "" } } : source, from);
+        : preparePromotion(
+            edit ? { ...source, secret: { ...source.secret, mark: "" } } : source,
+            from,
+          );
       return [name, { value: undefined, ...wish, needs: namesake(name) }] as const;
     });
     this.stage(to, wishes);

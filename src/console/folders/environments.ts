@@ -1,5 +1,5 @@
 // Which environments of an application are always columns, and which only when they are chosen.
-import { definitionsOf } from "../../features/environments/shared/read-definitions.ts";
+import { fetchDefinitions } from "../../features/environments/shared/read-definitions.ts";
 import type { Definition } from "../../contract/environment-definition.ts";
 import { isUsualEnvironment } from "../../features/environments/shared/stages.ts";
 import { reader } from "../ui/reader.ts";
@@ -18,7 +18,7 @@ export interface Environments {
 const isUsual = (folder: string): boolean => isUsualEnvironment(lastPart(folder));
 
 export async function environmentsIn(folder: string, inside: Inside): Promise<Environments> {
-  const definitions = await definitionsOf(reader, { prefix: folder });
+  const definitions = await fetchDefinitions(reader, { prefix: folder });
   const defined = [...definitions.keys()];
   // Many previews can push an environment off the page that `inside` has read.
   const direct = defined.filter((each) => each === `${folder}${lastPart(each)}/`);

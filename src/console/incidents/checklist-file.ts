@@ -6,7 +6,11 @@ import {
   acceptanceLine,
   parseAcceptances,
 } from "../../features/incidents/shared/acceptance-file.ts";
-import { listOf, tallyOf, type Checklist } from "../../features/incidents/shared/checklist.ts";
+import {
+  formatAcceptanceFile,
+  formatTally,
+  type Checklist,
+} from "../../features/incidents/shared/checklist.ts";
 import type { Report } from "../../features/incidents/shared/inquiry.ts";
 import { notesOf } from "./report.tsx";
 
@@ -18,11 +22,11 @@ export function checklistText(report: Report, checklist: Checklist, user: string
   const summary = [
     `Checklist downloaded by ${user} at ${new Date().toISOString()}`,
     checklist.heading,
-    tallyOf(checklist, gaps),
+    formatTally(checklist, gaps),
     ...gaps.map((gap) => `Open gap: ${gap}`),
     ...notesOf(report),
   ].map((line) => `# ${line}`);
-  return [...summary, ...listOf(checklist, ({ State }) => State === "accepted")]
+  return [...summary, ...formatAcceptanceFile(checklist, ({ State }) => State === "accepted")]
     .map((line) => `${line.replace(unsafe, (character) => acceptanceLine(character))}\n`)
     .join("");
 }

@@ -9,9 +9,9 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState, type Dispatch, type ReactNode, type SetStateAction } from "react";
 import { Acceptance } from "../../features/incidents/shared/acceptance.ts";
 import {
-  groupsOf,
+  groupRows,
   isSettled,
-  tallyOf,
+  formatTally,
   type Checklist,
   type ChecklistRow,
   type RowGroup,
@@ -62,7 +62,7 @@ function groupsWithGaps({ rows, gapLines, acceptedGaps }: Checklist): readonly R
   const advice = "Accept this gap if you have checked it in another way.";
   return [
     { title: "Open gaps", rows: gapLines.map((line) => gap("in-use", line, advice)) },
-    ...groupsOf(rows),
+    ...groupRows(rows),
     {
       title: "Accepted gaps",
       rows: acceptedGaps.map(({ Name, What }) => gap("accepted", Name, What)),
@@ -101,7 +101,7 @@ export function ChecklistView(props: Props): ReactNode {
     <SpaceBetween size="m">
       <div role="status" className="wrap">
         <Alert type={isSettled(checklist, gaps) ? "success" : "warning"} header={checklist.heading}>
-          <strong>{tallyOf(checklist, gaps)}</strong>
+          <strong>{formatTally(checklist, gaps)}</strong>
           {lines([...gaps, ...notesOf(report)])}
         </Alert>
       </div>

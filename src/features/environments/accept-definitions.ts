@@ -8,7 +8,7 @@
 import { unmintedArn } from "../../base/arn.ts";
 import {
   definedFolder,
-  featureOf,
+  featureNeededToParse,
   type Definition,
 } from "../../contract/environment-definition.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
@@ -60,7 +60,7 @@ export const planAcceptance: Environments["acceptanceOf"] = async (
   // stored value must be checked, not the value in the step.
   const newValue = before?.versions.has(versionId) ? undefined : plannedValue(steps, versionId);
   const definition = readDefinition(call, after, newValue);
-  requireSupport(view, featureOf([folder, ...definition.include]));
+  requireSupport(view, featureNeededToParse([folder, ...definition.include]));
   const previous = before && definesEnvironment(before) ? readDefinition(call, before) : undefined;
   const namesake = view.secret(folder);
   if (previous === undefined && namesake !== undefined && !isHiddenTombstone(namesake)) {

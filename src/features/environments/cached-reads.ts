@@ -32,7 +32,7 @@ interface NodeReads {
 const byNode = new WeakMap<object, NodeReads>();
 
 /** Returns the node's cache and its queue of uncached reads, and creates them on first use. */
-export function readsOf({ access, clock }: ServiceDeps): NodeReads {
+export function getNodeReads({ access, clock }: ServiceDeps): NodeReads {
   let reads = byNode.get(access);
   if (reads === undefined) {
     reads = { cache: new ReadCache(), admission: new Admission(clock) };
@@ -62,11 +62,11 @@ export async function readThroughCache<Result extends object>(
   // before a write that this caller must see. It looks in the cache again when its turn comes.
   const readInTurn = async (): Promise<Result> => lookUp(call, read) ?? readAndStore(call, read);
   const requestBytes = 4 * (read.variant.length + String(read.target).length);
-  return readsOf(deps).admission.run(caller, requestBytes, readInTurn);
+  return getNodeReads(deps).admission.run(caller, requestBytes, readInTurn);
 }
 
 function lookUp<Result>(call: OperationCall, read: Read<Result>): Result | undefined {
-  const { cache } = readsOf(call.deps);
+  const { cache } = getNodeReads(call.deps);
   const keys = buildCacheKeys(call, read);
   if (keys === undefined) return undefined;
   const conditionKeys = cache.get(call, keys.forConditions)?.conditionKeys;
@@ -82,7 +82,7 @@ async function readAndStore<Result extends object>(
   call: OperationCall,
   read: Read<Result>,
 ): Promise<Result> {
-  const { cache } = readsOf(call.deps);
+  const { cache } = getNodeReads(call.deps);
   cache.misses += 1;
   const keysAtStart = buildCacheKeys(call, read);
   const { tracked, consulted, subject } = trackCall(call);
@@ -128,7 +128,7 @@ async function findOrTakeSnapshot(
   call: OperationCall,
   target: Target,
 ): Promise<Validity & { snapshot: Snapshot }> {
-  const { cache } = readsOf(call.deps);
+  const { cache } = getNodeReads(call.deps);
   const key = buildSnapshotKey(call, target);
   const known = cache.get(call, key);
   if (known?.snapshot) return { ...known, snapshot: known.snapshot };
@@ -166,7 +166,7 @@ function addReads({ caller: { subject } }: OperationCall, reads: RequestSubject[
 }
 
 export function readMetrics(deps: ServiceDeps): readonly Metric[] {
-  const { cache, admission } = readsOf(deps);
+  const { cache, admission } = getNodeReads(deps);
   return [
     {
       name: "holdfast_environment_reads_total",

@@ -80,7 +80,7 @@ export function readDefinition(
 ): Definition {
   const versionId = secret.labels.get(currentLabel);
   assert(versionId !== undefined, "a definition has a current version");
-  const value = decrypted(call, secret, versionId, planned);
+  const value = decryptVersion(call, secret, versionId, planned);
   // A binary value gets the same error as empty text: it is not a JSON object.
   const text = typeof value === "string" ? value : "";
   const parsed = parseDefinition(folderOf(secret.name), text);
@@ -89,7 +89,7 @@ export function readDefinition(
 }
 
 /** Decrypts one version of a secret. This function neither authorizes nor audits the read. */
-export function decrypted(
+export function decryptVersion(
   call: OperationCall,
   secret: SecretRecord,
   versionId: string,

@@ -14,7 +14,7 @@ import type { PlannedSecret } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { findNewProblems } from "./check-batch.ts";
 import { LockOuts } from "./lock-outs.ts";
-import { movesIn, type Move } from "./logins.ts";
+import { findAddressMismatches, type AddressMismatch } from "./logins.ts";
 import { Outline } from "./outline.ts";
 import { PlannedBatch } from "./planned-batch.ts";
 import { isProblem } from "./problems.ts";
@@ -44,7 +44,7 @@ type EnvironmentEffect = NonNullable<Effect["environments"]>[number];
 /** These limits are documented in docs/reference/limits.md. */
 const limits = { environments: 200, variables: 200, problems: 5, bytes: 1024 * 1024 };
 
-export async function effectOf(
+export async function computeEffect(
   call: OperationCall,
   planned: ReadonlyMap<string, PlannedSecret>,
   { lists, unreadable = "peek", author = "caller" }: EffectOptions,
@@ -121,16 +121,16 @@ async function compareStates(batch: PlannedBatch, target: Target, lockOuts: Lock
   };
 }
 
-function findNewlyMovedDatabases(before: Outline, after: Outline): readonly Move[] {
+function findNewlyMovedDatabases(before: Outline, after: Outline): readonly AddressMismatch[] {
   const known = new Set(findMovedDatabases(before).map(({ sentence }) => sentence));
   return findMovedDatabases(after).filter(({ sentence }) => !known.has(sentence));
 }
 
 /** Finds the variables that use a rotated login's password, but connect to another address. */
-function findMovedDatabases(outline: Outline): readonly Move[] {
+function findMovedDatabases(outline: Outline): readonly AddressMismatch[] {
   const { members } = ownFolder(outline.snapshot);
   const rotated = members.filter(({ rotation }) => rotation?.isEnabled);
-  return movesIn(outline, rotated);
+  return findAddressMismatches(outline, rotated);
 }
 
 function classifyDefinitionChange(

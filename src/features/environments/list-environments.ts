@@ -9,7 +9,7 @@ import { planUntilApplied } from "../../core/services/change-records.ts";
 import type { Handler } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
-import { readsOf } from "./cached-reads.ts";
+import { getNodeReads } from "./cached-reads.ts";
 import { checkEnvironment } from "./problems.ts";
 import {
   findDefinition,
@@ -35,7 +35,7 @@ export const listEnvironments: Handler<"ListEnvironments"> = async (call, reques
   const untilMs = call.deps.clock.monotonicMs() + checkingMs;
   // A check costs as much as an uncached read, so it waits in the same queue.
   const checkInTurn = (folder: string) =>
-    readsOf(call.deps).admission.run(call.caller, 0, () =>
+    getNodeReads(call.deps).admission.run(call.caller, 0, () =>
       planUntilApplied({}, () => checkEnvironment(call, folder, cache)),
     );
   // The cast is safe because this function encrypted the token. The token holds the position of

@@ -6,7 +6,7 @@
 import { jsonFields, jsonIfAny } from "../../base/json-object.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { endpointsIn, type Endpoint } from "../../contract/login-grammar.ts";
-import { addressKey, storedAccount, splitEntry } from "./shared/login-account.ts";
+import { addressKey, storedAccount, splitAlias } from "./shared/login-account.ts";
 import { unknownText } from "./shared/what-if.ts";
 import { loginsIn, type Login, type VariableSpan } from "./shared/login-variables.ts";
 import { nameOf } from "../../contract/references.ts";
@@ -30,7 +30,7 @@ const maxCharacters = 2 * 1024 * 1024;
  * `placeholder` replaces each value that the caller cannot read as text. With the empty default,
  * such a variable counts as not set.
  */
-export function loginsOf(outline: Outline, placeholder = ""): readonly FolderLogin[] | undefined {
+export function findLogins(outline: Outline, placeholder = ""): readonly FolderLogin[] | undefined {
   const values = new Map(
     Array.from(outline.variables.keys(), (name) => [name, outline.textOf(name) ?? placeholder]),
   );
@@ -52,7 +52,7 @@ function referenceChain(outline: Outline, span: VariableSpan | undefined): Link[
 }
 
 /** A variable that uses a stored login's password at an address that the login does not list. */
-export interface Move {
+export interface AddressMismatch {
   /** The message names the variable and the login. It quotes no value, and has no full stop. */
   readonly sentence: string;
   /** The stored values that the password is built from. The message reveals what they refer to. */
@@ -60,10 +60,13 @@ export interface Move {
 }
 
 /** Finds each variable that takes its password from one of `secrets`, but connects elsewhere. */
-export function movesIn(outline: Outline, secrets: readonly SecretRecord[]): readonly Move[] {
+export function findAddressMismatches(
+  outline: Outline,
+  secrets: readonly SecretRecord[],
+): readonly AddressMismatch[] {
   if (secrets.length === 0) return [];
   // Without the placeholder, a DB_PORT that the caller may not read would mean the default port.
-  const logins = loginsOf(outline, unknownText) ?? [];
+  const logins = findLogins(outline, unknownText) ?? [];
   return logins.flatMap(({ variable, password, endpoints = [] }) => {
     const quoted = referenceChain(outline, password);
     const followed = quoted.filter(followsRotations).map(({ name }) => name);
@@ -89,7 +92,7 @@ function connectsElsewhere(endpoints: readonly Endpoint[], storedLogin: string):
   const sameServer = jsonIfAny(jsonFields(storedLogin)?.get("sameServer") ?? "[]");
   const aliases = [sameServer]
     .flat()
-    .flatMap((entry) => endpointsIn(splitEntry(entry).address, undefined) ?? []);
+    .flatMap((entry) => endpointsIn(splitAlias(entry).address, undefined) ?? []);
   const known = new Set([account, ...aliases].map((each) => addressKey(each, account.engine)));
   return !endpoints.some((each) => known.has(addressKey(each, account.engine)));
 }

@@ -8,7 +8,7 @@
 // An outline decrypts only values that the caller may read, so a chain ends at an unreadable value.
 // It audits nothing: code that quotes a value from an outline must record that read itself.
 import { winnersOf } from "./shared/binding.ts";
-import { isNamedByValue, originOf, type Content, type Variable } from "./shared/variables.ts";
+import { isNamedByValue, formatOrigin, type Content, type Variable } from "./shared/variables.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { planUntilApplied } from "../../core/services/change-records.ts";
@@ -48,7 +48,7 @@ export class Outline {
    * outside the environment. Returns undefined if the environment cannot be read as a whole, for
    * example because it exceeds a limit or the index is being rebuilt.
    */
-  static ofStored(call: OperationCall, target: Target): Promise<Outline | undefined> {
+  static buildFromStore(call: OperationCall, target: Target): Promise<Outline | undefined> {
     const read = () => Outline.build(new State(call, new SourceCache()), target, "follow");
     return planUntilApplied({}, read).catch((error: unknown) => {
       if (error instanceof RefusedError && error.refusal.code === "index_rebuilding") {
@@ -117,7 +117,7 @@ export class Outline {
       chain.set(id, link);
       link.refersTo.forEach(visit);
     };
-    if (variable !== undefined) visit(originOf(variable));
+    if (variable !== undefined) visit(formatOrigin(variable));
     return chain;
   }
 

@@ -88,8 +88,8 @@ export class PlannedBatch {
     const { call } = this.before;
     const names = [...this.secrets.keys()];
     // The two states differ here if the batch creates or deletes a definition.
-    const reachedBefore = await reachedBy(call, names);
-    const reachedAfter = await reachedBy(this.after.call, names);
+    const reachedBefore = await findReachedEnvironments(call, names);
+    const reachedAfter = await findReachedEnvironments(this.after.call, names);
     const folders = new Set([...reachedBefore, ...reachedAfter]);
     const lists = folderLists.filter((list) =>
       list.some((folder) => names.some((name) => name.startsWith(folder))),
@@ -122,17 +122,17 @@ function cacheIndexPages(view: QueryView): QueryView["indexed"] {
  * Returns the folders of the environments that have, include or use one of the named secrets, in
  * the region that the call addresses. This function checks no permission and decrypts nothing.
  */
-export async function reachedBy(
+export async function findReachedEnvironments(
   call: CallerInState,
   names: readonly string[],
 ): Promise<readonly string[]> {
-  const definitions = await definitionsReached(call.deps.group.view, names);
+  const definitions = await findReachedDefinitions(call.deps.group.view, names);
   const folders = definitions.map(({ name }) => folderOf(name));
   return folders.filter((folder) => findDefinition(call, folder) !== undefined);
 }
 
 /** Returns every stored definition whose environment has, includes or uses one of the secrets. */
-export async function definitionsReached(
+export async function findReachedDefinitions(
   view: QueryView,
   names: readonly string[],
 ): Promise<readonly SecretRecord[]> {

@@ -12,7 +12,7 @@
 // A resolution pauses between time slices, so that a large environment does not delay other calls.
 import { exactNameIn, secretNameIn } from "../../base/arn.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { bindingOf, isUsable, referenceTo } from "./shared/binding.ts";
+import { bindingOf, mayReferOutside, referenceTo } from "./shared/binding.ts";
 import {
   evaluateAsync,
   Evaluator,
@@ -21,12 +21,12 @@ import {
   type Need,
   type Stored,
 } from "./shared/evaluator.ts";
-import { isGuardedInEnvironment, powerOf } from "./shared/guarded-names.ts";
+import { isGuardedInEnvironment, describeWhatItControls } from "./shared/guarded-names.ts";
 import {
   isNamedByValue,
   maxEnvironmentBytes,
-  originOf,
-  sourcesIn,
+  formatOrigin,
+  originsIn,
   variablesOf,
   type Content,
   type Folder,
@@ -45,7 +45,13 @@ import { secretResource } from "../../core/services/secrets/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { maySeeDefinition } from "./definitions.ts";
 import { givesVariables, ownFolder, takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
-import { ReadLimitError, Sources, versionIdOf, type Version, type SourceCache } from "./sources.ts";
+import {
+  ReadLimitError,
+  Sources,
+  findVersionId,
+  type Version,
+  type SourceCache,
+} from "./sources.ts";
 
 /** Overridden variables also count toward this limit. See docs/reference/limits.md. */
 const maxVariables = 10_000;
@@ -149,7 +155,7 @@ export class Resolution {
           isLeased: !hasStoredValue(member),
         };
         secrets.push(secret);
-        count += needsValue ? sourcesIn(prefix, secret).length : 1;
+        count += needsValue ? originsIn(prefix, secret).length : 1;
         if (count > maxVariables) {
           throw new ReadLimitError(`It has more than ${maxVariables} variables`);
         }
@@ -195,11 +201,11 @@ export class Resolution {
     const { name } = variable;
     const { prefix, definition } = ownFolder(this.#snapshot);
     const failure = (reason: string): ResolveError =>
-      new ResolveError(`Cannot set ${name} from ${originOf(variable)}: ${reason}`);
+      new ResolveError(`Cannot set ${name} from ${formatOrigin(variable)}: ${reason}`);
     if (isGuardedInEnvironment(name) && definition?.allow.includes(name) !== true) {
       const remedy = quotedCommand("env update", prefix, { allow: name });
       throw failure(
-        `it controls ${powerOf(name)}. Someone who manages ${prefix} can allow that with ${remedy}`,
+        `it controls ${describeWhatItControls(name)}. Someone who manages ${prefix} can allow that with ${remedy}`,
       );
     }
     if (typeof value !== "string" || value.includes("\0")) throw failure("the value is binary");
@@ -245,7 +251,7 @@ export class Resolution {
     const { links } = this.#rules;
     if (links === undefined) return undefined;
     const id = nameOf({ ...reference, secretId: name });
-    const versionId = secret && versionIdOf(secret, reference);
+    const versionId = secret && findVersionId(secret, reference);
     const link = links.get(id) ?? {
       name,
       reference,
@@ -267,7 +273,8 @@ export class Resolution {
     secret: SecretRecord | undefined,
   ): Stored {
     const { folders, contains } = this.#snapshot;
-    const isOutside = from !== undefined && !contains(name) && !isUsable(folders, name, from);
+    const isOutside =
+      from !== undefined && !contains(name) && !mayReferOutside(folders, name, from);
     const rule = isOutside ? this.#rules.outside : "follow";
     if (rule === "skip") return { name };
     if (rule === "reject") {
@@ -323,7 +330,7 @@ export class Resolution {
       const folder = this.#snapshot.folders.find(({ prefix }) => name.startsWith(prefix));
       this.sources.requireReadable(secret, version, folder?.prefix, this.#denialContext(name));
     }
-    const versionId = versionIdOf(secret, version);
+    const versionId = findVersionId(secret, version);
     if (versionId === undefined) throw missingError(chain, "it is deleted, or has no such version");
     if (!hasStoredValue(secret)) {
       if (leased === "skip") return { name };

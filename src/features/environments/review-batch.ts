@@ -2,7 +2,7 @@
 // of the response. Any batch can be checked for breaks, but only a dry run gets the other reports.
 import type { Environments } from "../../core/services/extensions.ts";
 import { checkBatch } from "./check-batch.ts";
-import { effectOf } from "./effect.ts";
+import { computeEffect } from "./effect.ts";
 import { findUnsharedSources } from "./needs.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 
@@ -17,7 +17,7 @@ export const reviewBatch: Environments["reviewBatch"] = async (call, request, pl
   const hasEffect = withEffect && supports(call.deps.group.view, "effects");
   return {
     ...checked,
-    ...(hasEffect && { effect: await effectOf(call, planned, { lists }) }),
+    ...(hasEffect && { effect: await computeEffect(call, planned, { lists }) }),
     ...(sourcesOf && { sources: await findUnsharedSources(call, planned, sourcesOf) }),
   };
 };

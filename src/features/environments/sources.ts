@@ -21,7 +21,7 @@ import {
   type Permission,
   type CallerInState,
 } from "../../core/services/requirements.ts";
-import { decrypted } from "./definitions.ts";
+import { decryptVersion } from "./definitions.ts";
 
 /** One read may decrypt at most this many bytes. See docs/reference/limits.md. */
 const maxBytesRead = 2 * 1024 * 1024;
@@ -36,7 +36,7 @@ export interface Opened extends Stored {
 }
 
 /** Returns undefined if the secret is deleted, or has no such version. */
-export function versionIdOf(secret: SecretRecord, version: Version = {}): string | undefined {
+export function findVersionId(secret: SecretRecord, version: Version = {}): string | undefined {
   const chosen = chooseVersion(secret, {
     versionId: version.versionId,
     label: version.versionStage,
@@ -144,7 +144,7 @@ export class Sources {
       throw refuseCall("records_changed", {});
     }
     const value = this.#cache.decryptOnce(`${versionId} ${arn}`, () =>
-      decrypted(this.#call, secret, versionId),
+      decryptVersion(this.#call, secret, versionId),
     );
     this.#bytes += Buffer.byteLength(value);
     if (this.#opened.size >= maxSecretsRead || this.#bytes > maxBytesRead) {
@@ -192,7 +192,7 @@ export function toRead(
   // The resource policy comes from the present state, so use the present record with it.
   const secret = call.deps.group.view.secret(name);
   if (secret?.arn !== arn) throw refuseCall("records_changed", {});
-  const versionId = versionIdOf(captured, version);
+  const versionId = findVersionId(captured, version);
   const keyRef = versionId === undefined ? undefined : secret.versions.get(versionId)?.keyRef;
   const context = {
     secretId: name,

@@ -5,7 +5,7 @@
 // The comparison looks at the versions and references in the two chains, and never at the values.
 // Otherwise a caller could confirm a guess: a dry run that sets PASSWORD to "hunter2" would report
 // no change if the guess was right. Where the chains leave a doubt, the result is `may_change`.
-import { originOf, type Variable } from "./shared/variables.ts";
+import { formatOrigin, type Variable } from "./shared/variables.ts";
 import type { Effect } from "./effect.ts";
 import type { Outline } from "./outline.ts";
 import type { Link } from "./resolution.ts";
@@ -85,7 +85,7 @@ function isChainKnown({ chain, outline }: Side): boolean {
 }
 
 function findVisibleOrigin({ outline, variable }: Side): string | undefined {
-  return variable && outline.findVisible(variable.secret.name) && originOf(variable);
+  return variable && outline.findVisible(variable.secret.name) && formatOrigin(variable);
 }
 
 /**
@@ -100,7 +100,7 @@ function findNamingLink({ variable, chain }: Side): readonly Link[] {
 function classifyChange(was: Side, is: Side): VariableEffect["change"] {
   if (was.variable === undefined) return "added";
   if (is.variable === undefined) return "removed";
-  if (originOf(was.variable) !== originOf(is.variable)) return "moved";
+  if (formatOrigin(was.variable) !== formatOrigin(is.variable)) return "moved";
   const differing = [...is.chain].filter(([id, link]) => {
     const earlier = was.chain.get(id);
     if (earlier?.versionId !== link.versionId) return true;
@@ -172,7 +172,7 @@ function findBypassedOverrides({ chain, outline }: Side): readonly string[] {
   const referredTo = [...chain.keys()].slice(1);
   return referredTo.filter((id) => {
     const winner = outline.winners.get(id);
-    if (winner === undefined || chain.has(originOf(winner))) return false;
+    if (winner === undefined || chain.has(formatOrigin(winner))) return false;
     return outline.findVisible(winner.secret.name) !== undefined;
   });
 }

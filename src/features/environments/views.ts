@@ -9,9 +9,9 @@
 // No view silently drops a variable because the caller may not see its secret. The view either
 // fails, or marks the secret's folder as partial.
 import { epochMs } from "../../base/ids.ts";
-import { overrideSources } from "./shared/binding.ts";
+import { overrideVariable } from "./shared/binding.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
-import { isNamedByValue, originOf, type Variable } from "./shared/variables.ts";
+import { isNamedByValue, formatOrigin, type Variable } from "./shared/variables.ts";
 import { encodeResponse } from "../../contract/codec.ts";
 import { mayRefer, ResolveError } from "../../contract/references.ts";
 import { expiryTag, markIn } from "../../contract/sensitive.ts";
@@ -154,7 +154,7 @@ export class Views {
     // The client has its own values for the overridden variables, so those are not evaluated.
     for (const name of overridden) {
       const variable = wanted.get(name);
-      if (variable !== undefined) overrideSources(variable, [], evaluator);
+      if (variable !== undefined) overrideVariable(variable, [], evaluator);
       wanted.delete(name);
     }
     for (const variable of wanted.values()) {
@@ -264,8 +264,8 @@ export class Views {
     return {
       name: variable.name,
       value,
-      origin: originOf(variable),
-      hides: overridden.map(originOf),
+      origin: formatOrigin(variable),
+      hides: overridden.map(formatOrigin),
     };
   }
 

@@ -31,7 +31,7 @@ import { partyOf, ruleFor } from "./requirements.ts";
 import { lapsedApprovals } from "./standing-approvals.ts";
 import { innerFolders, targetOf, requestedTerms } from "./targets.ts";
 import { holderName, needHolder } from "../../core/services/access/holder-names.ts";
-import { missingFor } from "./missing-sources.ts";
+import { findMissingSources } from "./missing-sources.ts";
 import { alsoOpens } from "./shares.ts";
 
 const maxBreakGlassSeconds = 3_600;
@@ -244,7 +244,7 @@ async function sourcesView(call: OperationCall, request: AccessRequest, grant: G
   const { level, prefix, seconds, holder } = request;
   const expiresAt = call.deps.clock.now() + seconds * 1_000;
   const terms = grant ?? (await requestedTerms(call, { level, prefix, expiresAt }));
-  const { missingShares } = await missingFor(call, terms, holder?.name);
+  const { missingShares } = await findMissingSources(call, terms, holder?.name);
   return { alsoOpens: alsoOpens(call.deps, terms), missingShares };
 }
 

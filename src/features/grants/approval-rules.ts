@@ -32,7 +32,7 @@ import {
 import { invalid } from "../../core/services/access/provider-check.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { displayName, needHolder } from "../../core/services/access/holder-names.ts";
-import { missingFor } from "./missing-sources.ts";
+import { findMissingSources } from "./missing-sources.ts";
 import { alsoOpens } from "./shares.ts";
 import { requestedTerms } from "./targets.ts";
 
@@ -80,7 +80,10 @@ export const putApprovalRule: Handler<"PutApprovalRule"> = async (call, request)
   const { approvers = [], breakGlass = [] } = request;
   const unmatched = await unmatchedHolders(call, [...approvers, ...requesters, ...breakGlass]);
   const warnings = [...unmatched, ...lostBreakGlass(call, prefix), ...missedSecret(call, prefix)];
-  const { missingShares } = await missingFor(call, await requestedTerms(call, { prefix, level }));
+  const { missingShares } = await findMissingSources(
+    call,
+    await requestedTerms(call, { prefix, level }),
+  );
   return { rule: await ruleView(call, prefix, rule), warnings, missingShares };
 };
 

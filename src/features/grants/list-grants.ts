@@ -26,8 +26,8 @@ import { WorkSlices } from "../../core/services/work-slices.ts";
 import type { Grant, HolderGrants } from "../../generated/record-types.ts";
 import { isInForce, parsePrefix } from "./folders.ts";
 import { maySeeGrant } from "./given-grants.ts";
-import { environmentsIn, lacksAllow } from "./missing-sources.ts";
-import { alsoOpens, readersIn, grantHolderName } from "./shares.ts";
+import { listSourcesByEnvironment, lacksAllow } from "./missing-sources.ts";
+import { alsoOpens, parseReadersFolder, grantHolderName } from "./shares.ts";
 
 type GrantView = NonNullable<ResponseOf<"PutGrant">["grant"]>;
 
@@ -42,7 +42,7 @@ const maxEnvironments = 100;
 export const listGrants: Handler<"ListGrants"> = async (call, request) => {
   const { clock, access } = call.deps;
   const { records } = access.known;
-  const readers = readersIn(request.holder);
+  const readers = parseReadersFolder(request.holder);
   const name = request.holder && grantHolderName(call, request.holder);
   const wanted = name && new Set(holdersNamed(records, name).map(({ id }) => id));
   const prefix = parsePrefix(request.prefix ?? "*");
@@ -93,7 +93,7 @@ async function addEnvironments(
   const { deps, caller } = call;
   const slices = new WorkSlices(deps.clock, caller.deadlineMs);
   const untilMs = (deps.clock.monotonicMs() + caller.deadlineMs) / 2;
-  const outermostFirst = [...(await environmentsIn(call, folder, slices))].sort(
+  const outermostFirst = [...(await listSourcesByEnvironment(call, folder, slices))].sort(
     ([one], [other]) => one.split("/").length - other.split("/").length,
   );
   for (const [prefix, visible] of outermostFirst.slice(0, maxEnvironments)) {

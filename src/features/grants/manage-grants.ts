@@ -30,11 +30,11 @@ import { manageGrantOf } from "./requirements.ts";
 import { revokedPrefix, targetOf } from "./targets.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { displayName, holderName, needHolder } from "../../core/services/access/holder-names.ts";
-import { missingFor } from "./missing-sources.ts";
+import { findMissingSources } from "./missing-sources.ts";
 import { grantView } from "./list-grants.ts";
 import {
   grantHolderName,
-  readersIn,
+  parseReadersFolder,
   requireShareable,
   shareWarnings,
   unshareWarnings,
@@ -46,7 +46,7 @@ import { requireDecidesHere } from "../../core/services/regions/identity-home.ts
 export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const { level, dryRun } = request;
   const { prefix } = await targetOf(call, request);
-  const readersOf = readersIn(request.holder);
+  const readersOf = parseReadersFolder(request.holder);
   const share = readersOf === undefined ? undefined : { readersOf, prefix, level };
   if (share !== undefined) await requireShareable(call, share);
   else if (dryRun === true) throw invalid("dryRun", "be set only for a share");
@@ -78,7 +78,7 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const revoked = { holder: name, prefix, grants: lowered, keeps: level };
   return {
     grant: view,
-    ...(await missingFor(call, grant, holder)),
+    ...(await findMissingSources(call, grant, holder)),
     warnings: [
       ...(await unmatchedHolders(call, [name])),
       ...notes,
@@ -177,7 +177,7 @@ function covers(one: Terms, other: Terms): boolean {
 export const deleteGrant: Handler<"DeleteGrant"> = async (call, request) => {
   const { group, clock } = call.deps;
   const stored = recordsIn(group.view);
-  const readersOf = readersIn(request.holder);
+  const readersOf = parseReadersFolder(request.holder);
   if (readersOf === undefined) needHolder(call, stored, request.holder);
   const holder = grantHolderName(call, request.holder);
   const prefix = revokedPrefix(call, stored, request);

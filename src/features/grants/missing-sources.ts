@@ -49,7 +49,7 @@ export interface Missing {
  * Finds the sources that the holder lacks despite the grant, which need not be stored yet. Without
  * a holder, the result applies to a principal that has no other access.
  */
-export async function missingFor(
+export async function findMissingSources(
   call: OperationCall,
   grant: GrantTerms,
   holder?: string,
@@ -59,7 +59,7 @@ export async function missingFor(
   const isMissing = createMissingTest(call.deps, grant, holder);
   const missing = new Set<string>();
   const shares = new Map<string, MissingShare>();
-  for (const [environment, sources] of await environmentsIn(call, grant.prefix, slices)) {
+  for (const [environment, sources] of await listSourcesByEnvironment(call, grant.prefix, slices)) {
     if (slices.isOver()) await slices.rest();
     if (missing.size + shares.size >= 2 * maxChecked) break;
     // If the grant contains all previews, suggest one share for them all instead of one for each.
@@ -103,7 +103,7 @@ function createMissingTest(
 }
 
 /** Maps each environment in `prefix` that the caller may describe to the list of its sources. */
-export async function environmentsIn(
+export async function listSourcesByEnvironment(
   call: OperationCall,
   prefix: string,
   slices: WorkSlices,

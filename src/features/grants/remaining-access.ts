@@ -34,7 +34,7 @@ import { closingCommand, givenBy, maySeeGrant } from "./given-grants.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { isInForce } from "./folders.ts";
-import { environmentsIn } from "./missing-sources.ts";
+import { listSourcesByEnvironment } from "./missing-sources.ts";
 import { remainingRules } from "./remaining-rules.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { shareHolder } from "../../base/share-holders.ts";
@@ -188,7 +188,7 @@ class Search {
     const { holder, prefix, keeps = "" } = this.#revoked;
     const { access, clock } = this.#call.deps;
     if (rankOf(keeps) >= rankOf("read")) return;
-    const environments = await environmentsIn(this.#call, prefix, this.#slices);
+    const environments = await listSourcesByEnvironment(this.#call, prefix, this.#slices);
     const sources = new Set(
       [...environments.values()].flat().filter((each) => !each.startsWith(prefix)),
     );

@@ -41,7 +41,7 @@ import { findRequest, isByCaller } from "../../core/services/access/request-reco
 import { innerFolders, revokedPrefix, targetOf } from "./targets.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { entityOfHolder, holderName } from "../../core/services/access/holder-names.ts";
-import { readersIn } from "./shares.ts";
+import { parseReadersFolder } from "./shares.ts";
 
 /** `prefix` is in its stored form. */
 function onFolder(scope: Scope, prefix: string | undefined): Permission {
@@ -293,7 +293,7 @@ export const grantRequirements: RequirementTable<OperationOf<"Grants">, PendingR
     const { holder, level, durationSeconds = Infinity } = request;
     const until = scope.deps.clock.now() + durationSeconds * 1_000;
     // A manager needs a permanent grant on the source to share it, even for a temporary share.
-    const to = readersIn(holder) ? { isShare: true, until: Infinity } : { holder, until };
+    const to = parseReadersFolder(holder) ? { isShare: true, until: Infinity } : { holder, until };
     return toDelegate(scope, { prefix: await targetIn(scope, request), level, ...to });
   },
   // A grant only allows, so revoking one gives nobody anything.

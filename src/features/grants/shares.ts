@@ -26,7 +26,7 @@ import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { someOf } from "../../base/text.ts";
 import { isInForce, mayOnFolder } from "./folders.ts";
 import { maySeeGrant } from "./given-grants.ts";
-import { environmentsIn } from "./missing-sources.ts";
+import { listSourcesByEnvironment } from "./missing-sources.ts";
 import { holderName } from "../../core/services/access/holder-names.ts";
 
 /** `readersOf` is the readers' folder, and `prefix` is the source in its stored form. */
@@ -36,7 +36,7 @@ type ShareScope = Pick<Share, "readersOf" | "prefix">;
  * Returns the folder in a holder such as `readers/shop/prod/`, and undefined for any other kind of
  * holder. Throws `validation_failed` if no valid folder follows `readers/`.
  */
-export function readersIn(holder: string | undefined): string | undefined {
+export function parseReadersFolder(holder: string | undefined): string | undefined {
   if (holder === undefined) return undefined;
   const text = folderOfReaders(holder);
   if (text === undefined) return undefined;
@@ -47,7 +47,7 @@ export function readersIn(holder: string | undefined): string | undefined {
 
 /** Normalizes a holder's name as `holderName` does, but also accepts `readers/FOLDER/`. */
 export function grantHolderName(call: Pick<OperationCall, "deps">, text: string): string {
-  const folder = readersIn(text);
+  const folder = parseReadersFolder(text);
   return folder === undefined ? holderName(call, text) : shareHolder(folder);
 }
 
@@ -78,7 +78,7 @@ export async function shareWarnings(
 ): Promise<readonly string[]> {
   const bypassed = await findBypassedRules(call, prefix);
   const slices = new WorkSlices(call.deps.clock, Infinity);
-  const environments = await environmentsIn(call, prefix, slices);
+  const environments = await listSourcesByEnvironment(call, prefix, slices);
   const nested = [...environments.keys()].filter(
     (each) => each !== prefix && !each.startsWith(readersOf),
   );
@@ -128,7 +128,11 @@ export async function unshareWarnings(
     .sharesNear(readersOf)
     .filter((each) => isInForce(each, clock.now()))
     .filter((each) => overlaps(each.readersOf, readersOf) && overlaps(each.prefix, prefix));
-  const environments = await environmentsIn(call, readersOf, new WorkSlices(clock, Infinity));
+  const environments = await listSourcesByEnvironment(
+    call,
+    readersOf,
+    new WorkSlices(clock, Infinity),
+  );
   const lockedOut = findLockedOut(environments, revoked, remaining);
 
   const source = prefixText(prefix);

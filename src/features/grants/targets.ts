@@ -10,7 +10,7 @@ import type { CallerInState } from "../../core/services/requirements.ts";
 import { isDeniedSecret, parsePrefix } from "./folders.ts";
 import { allTables } from "../../core/services/access/request-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { grantHolderName, readersIn } from "./shares.ts";
+import { grantHolderName, parseReadersFolder } from "./shares.ts";
 import type { GrantTerms } from "../../core/access/grant-policy.ts";
 
 type Deps = Pick<CallerInState, "deps">;
@@ -103,7 +103,7 @@ export function revokedPrefix(
   const now = call.deps.clock.now();
   const isHeld = grants.some(
     ({ prefix, readersOf, expiresAt = Infinity }) =>
-      readersOf === readersIn(holder) && prefix === secretPrefix(name) && expiresAt > now,
+      readersOf === parseReadersFolder(holder) && prefix === secretPrefix(name) && expiresAt > now,
   );
   return isHeld ? secretPrefix(name) : folder;
 }

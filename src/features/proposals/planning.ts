@@ -2,11 +2,11 @@
 import { assert } from "../../base/assert.ts";
 import {
   contentOf,
-  sourcesIn,
-  type Source,
+  originsIn,
+  type VariableOrigin,
   type Effect,
   type EffectOptions,
-  effectOf,
+  computeEffect,
   checkBatch,
   Resolution,
   withSnapshot,
@@ -182,21 +182,24 @@ export async function effectOfProposal(
   const proposer = options.author === "proposer" ? proposerOf(call, proposal) : call;
   if (proposer === undefined || !supports(call.deps.group.view, "effects")) return undefined;
   const planned = await planAsProposer(silently(proposer), proposal, batch);
-  return effectOf(call, secretsOf(planned), {
+  return computeEffect(call, secretsOf(planned), {
     ...options,
     lists: listsOf(call, proposal.folder, batch),
   });
 }
 
 /** The variables that a change sets. */
-export function sourcesOf(prefix: string, { name, versions: [version] = [] }: Change): Source[] {
+export function sourcesOf(
+  prefix: string,
+  { name, versions: [version] = [] }: Change,
+): VariableOrigin[] {
   if (version === undefined || concernsDefinition(name)) return [];
   const { secretString, secretBinary } = version;
-  return sourcesIn(prefix, { name, value: secretBinary ? contentOf(secretBinary) : secretString });
+  return originsIn(prefix, { name, value: secretBinary ? contentOf(secretBinary) : secretString });
 }
 
 export interface Override {
-  readonly source: Source;
+  readonly source: VariableOrigin;
   /** The other secret that supplies the variable now, or that will once the source is deleted. */
   readonly hidden: SecretRecord;
 }

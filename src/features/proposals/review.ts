@@ -8,16 +8,16 @@ import {
 import {
   contentOf,
   isReservedInProject,
-  powerOf,
+  describeWhatItControls,
   referencesIn,
   isNamedByValue,
-  reachedBy,
+  findReachedEnvironments,
   maySeeDefinition,
   readDefinition,
-  decrypted,
+  decryptVersion,
   withSnapshot,
   isDescribable,
-  versionIdOf,
+  findVersionId,
 } from "../environments/api.ts";
 import { markFor } from "../../contract/value-marks.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
@@ -64,7 +64,7 @@ export async function reviewOf(
 ): Promise<Review> {
   const { id, folder, targets } = proposal;
   using batch = openBatch(call, id);
-  const reached = await reachedBy(
+  const reached = await findReachedEnvironments(
     call,
     targets.map(({ name }) => name),
   );
@@ -184,8 +184,8 @@ class Reviewer {
   /** The automatic mark outlives a value, so both values are inspected too. */
   #isSetting(change: Change, secret: SecretRecord | undefined): boolean {
     const [{ markBefore, markAfter }, { name }] = [marksOf(change, secret), change];
-    const versionId = secret && versionIdOf(secret);
-    const value = secret && versionId ? decrypted(this.#call, secret, versionId) : undefined;
+    const versionId = secret && findVersionId(secret);
+    const value = secret && versionId ? decryptVersion(this.#call, secret, versionId) : undefined;
     if (value !== undefined && markFor({ name, mark: markBefore, value }) !== "true") return false;
     const [version] = change.versions ?? [];
     return (
@@ -204,7 +204,7 @@ class Reviewer {
     const context = { secretId: name };
     if (secret !== undefined) {
       yield* required(secretRequirements, call, "GetSecretValue", context);
-      const current = secret.versions.get(versionIdOf(secret) ?? "");
+      const current = secret.versions.get(findVersionId(secret) ?? "");
       if (current !== undefined) openingMaterial(call, current.keyRef);
     }
     const replaced = new Set([...removeTagKeys, ...added.map(({ key }) => key)]);
@@ -217,7 +217,7 @@ class Reviewer {
   }
 
   #before(secret: SecretRecord, notes: Note[]): Reviewed["before"] {
-    const versionId = versionIdOf(secret);
+    const versionId = findVersionId(secret);
     if (versionId === undefined) return undefined;
     if (this.#beforeBytes > maxBeforeBytes) {
       notes.push(
@@ -260,7 +260,9 @@ class Reviewer {
 
   *#notesOnNames(change: Change): Generator<Note> {
     for (const { name } of sourcesOf(this.#home, change)) {
-      if (isReservedInProject(name)) yield note("guarded", `${name} controls ${powerOf(name)}.`);
+      if (isReservedInProject(name)) {
+        yield note("guarded", `${name} controls ${describeWhatItControls(name)}.`);
+      }
     }
     for (const { source, hidden } of this.#around.overrides ?? []) {
       if (source.secret.name !== change.name || !isDescribable(this.#call, hidden)) continue;

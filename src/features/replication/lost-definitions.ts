@@ -1,7 +1,7 @@
 // The definitions that this region created, and that no other region had when it was replaced. The
 // active region does not know their environments, so this region helps it to keep them whole.
 import { definedFolder } from "../../contract/environment-definition.ts";
-import { reachedFolders, definitionsReached } from "../environments/api.ts";
+import { reachedFolders, findReachedDefinitions } from "../environments/api.ts";
 import { folderOf } from "../../contract/references.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
@@ -30,7 +30,7 @@ export class LostDefinitions {
    * offered and rejected, and the variables that follow in a later batch must be rejected too.
    */
   async findReachedBy(name: string): Promise<readonly SecretRecord[]> {
-    const live = await definitionsReached(this.#view, [name]);
+    const live = await findReachedDefinitions(this.#view, [name]);
     const unsent = live.filter(
       (each) => !isReplica(each) && each.placement?.copies.some(isUnreceived),
     );

@@ -15,7 +15,7 @@ import type { FoundRecord } from "../../core/machine/record-place.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { LostDefinitions } from "./lost-definitions.ts";
 import { isExempt } from "./orphans.ts";
-import { definitionsReached } from "../environments/api.ts";
+import { findReachedDefinitions } from "../environments/api.ts";
 import { folderOf } from "../../contract/references.ts";
 
 const { orphan: table } = recordTables;
@@ -56,7 +56,7 @@ async function problemOf(view: QueryView, lost: LostDefinitions, undone: Undone)
   const { secret: name = "", isDeletion } = undone;
   if (!isDeletion) return problem;
   const definitions = [
-    ...(await definitionsReached(view, [name])),
+    ...(await findReachedDefinitions(view, [name])),
     ...(await lost.findReachedBy(name)),
   ];
   if (definitions.length === 0) return problem;

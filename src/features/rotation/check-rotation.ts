@@ -34,7 +34,7 @@ import {
 import { rotationRequirements } from "./operations/requirements.ts";
 import { HostedSecrets, inNameOf } from "./hosted-secrets.ts";
 import { checkForMovedDatabase } from "./moved-database.ts";
-import { askStandbys, describeTakeover, type Doubt } from "./standbys.ts";
+import { askStandbys, describeTakeover, type PossibleTakeover } from "./standbys.ts";
 import type { CopyFinding } from "./copy-findings.ts";
 import { findRemainingCopies } from "./remaining-copies.ts";
 
@@ -156,7 +156,7 @@ async function checkSideEffects(
   return takeover === undefined ? findings : [...findings, takeoverFinding(takeover)];
 }
 
-function takeoverFinding(takeover: Doubt): CheckFinding {
+function takeoverFinding(takeover: PossibleTakeover): CheckFinding {
   const { region, isPrimary } = takeover;
   const sentence = `${describeTakeover(takeover)}. Scheduled rotations wait, because one here would break the password there.`;
   if (isPrimary) return { verdict: "fails", region, sentence };

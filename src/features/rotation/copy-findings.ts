@@ -6,7 +6,7 @@
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import {
   canonicalHost,
-  engineAt,
+  engineAtPort,
   minDistinctLength,
   type FolderLogin,
 } from "../environments/api.ts";
@@ -72,7 +72,7 @@ export function matchAccount(
 function mayBeSamePort(one: number | undefined, other: number | undefined): boolean {
   if (one === other) return true;
   const isOneOmitted = !one || !other;
-  return isOneOmitted && engineAt(one ?? other) !== undefined;
+  return isOneOmitted && engineAtPort(one ?? other) !== undefined;
 }
 
 /**

@@ -2,7 +2,7 @@
 import type { Checks } from "../../core/services/extensions.ts";
 import { notChecked, type Problem, errorOf, warningOf } from "../../contract/health/finding.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import { waitProblems, type Doubt } from "./standbys.ts";
+import { reportWaitingRotations, type PossibleTakeover } from "./standbys.ts";
 import { troubledRotations } from "./operations/rotation-counts.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { unfinishedVersion } from "../../core/secrets/rotation.ts";
@@ -18,7 +18,7 @@ import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export function rotationChecks(scheduler: {
-  readonly waiting: ReadonlyMap<string, Doubt>;
+  readonly waiting: ReadonlyMap<string, PossibleTakeover>;
   readonly held: ReadonlyMap<string, { readonly problem: Problem }>;
 }): Checks<"rotations" | "deadlines"> {
   return async ({ deps }) => {
@@ -29,7 +29,10 @@ export function rotationChecks(scheduler: {
     );
     return {
       rotations: [await failedRotations(deps), "No rotation has failed."],
-      deadlines: [[...waitProblems(waiting), ...holds, ...overdue], "No rotation is overdue."],
+      deadlines: [
+        [...reportWaitingRotations(waiting), ...holds, ...overdue],
+        "No rotation is overdue.",
+      ],
     };
   };
 }

@@ -16,9 +16,9 @@ import {
   storedAccount,
   findDefinition,
   toReadEnvironment,
-  movesIn,
+  findAddressMismatches,
   Outline,
-  reachedBy,
+  findReachedEnvironments,
 } from "../environments/api.ts";
 import { folderOf } from "../../contract/references.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
@@ -44,10 +44,13 @@ export async function checkForMovedDatabase(
  * Returns a finding if any environment uses the login at an address that the login does not list.
  * A rotation may not reach that address, so it does not prove that an old password is retired.
  */
-export async function objectionsTo(call: OperationCall, login: SecretRecord): Promise<Finding[]> {
+export async function findUnlistedAddresses(
+  call: OperationCall,
+  login: SecretRecord,
+): Promise<Finding[]> {
   const inOwnEnvironment = await checkForMovedDatabase(call, login);
   if (inOwnEnvironment.length > 0) return inOwnEnvironment;
-  for (const folder of await reachedBy(call, [login.name])) {
+  for (const folder of await findReachedEnvironments(call, [login.name])) {
     if ((await findMismatch(call, folder, login)) === undefined) continue;
     const sentence = `${folder} uses it at another address, which a rotation does not reach.`;
     return [{ verdict: mismatchVerdict(call, login), sentence }];
@@ -62,12 +65,12 @@ export async function objectionsTo(call: OperationCall, login: SecretRecord): Pr
 export async function hasMovedForOwner(call: OperationCall, login: SecretRecord): Promise<boolean> {
   const { rotation } = login;
   if (!rotation || !principalIn(rotation.principal)) return false;
-  const findings = await objectionsTo(inNameOf(call, rotation), login);
+  const findings = await findUnlistedAddresses(inNameOf(call, rotation), login);
   return findings.some(({ verdict }) => verdict === "fails");
 }
 
 /** Returns why the scheduled rotation must wait, if its owner can see that the database moved. */
-export async function movedProblem(
+export async function findReasonToWait(
   call: OperationCall,
   login: SecretRecord,
 ): Promise<Problem | undefined> {
@@ -112,8 +115,8 @@ async function findMismatch(
   const hasDefinition = environment !== "";
   if (hasDefinition && !isMet(call, toReadEnvironment(call, environment))) return undefined;
   const target = hasDefinition ? environment : [folderOf(login.name)];
-  const outline = await Outline.ofStored(call, target);
-  return outline && movesIn(outline, [login])[0]?.sentence;
+  const outline = await Outline.buildFromStore(call, target);
+  return outline && findAddressMismatches(outline, [login])[0]?.sentence;
 }
 
 function mismatchVerdict(call: OperationCall, login: SecretRecord): Finding["verdict"] {

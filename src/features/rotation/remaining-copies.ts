@@ -14,7 +14,7 @@
 // it reports that copies may have been missed.
 import { jsonFields, plainValue } from "../../base/json-object.ts";
 import { parseDefinition, type Definition } from "../../contract/environment-definition.ts";
-import { loginsOf, type FolderLogin, Outline, reachedAmong } from "../environments/api.ts";
+import { findLogins, type FolderLogin, Outline, reachedAmong } from "../environments/api.ts";
 import { connectionIn } from "../../contract/login-grammar.ts";
 import { folderOf, nameOf } from "../../contract/references.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
@@ -211,8 +211,8 @@ class CopySearch {
     const dependents = await reachedAmong(this.#definitions, [...folders, ...usedSecrets]);
     for (const folder of new Set([...folders, ...dependents])) {
       const target = this.#definitions.has(folder) ? folder : [folder];
-      const outline = isLate() ? undefined : await Outline.ofStored(this.#call, target);
-      const logins = outline && loginsOf(outline);
+      const outline = isLate() ? undefined : await Outline.buildFromStore(this.#call, target);
+      const logins = outline && findLogins(outline);
       if (logins === undefined) this.#gaps.add("some folders have too many variables to resolve");
       for (const login of logins ?? []) this.#inspectLogin(login);
     }

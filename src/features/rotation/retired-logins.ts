@@ -26,7 +26,7 @@ import { rotationTables } from "./operations/tables.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
-import { hasMovedForOwner, objectionsTo } from "./moved-database.ts";
+import { hasMovedForOwner, findUnlistedAddresses } from "./moved-database.ts";
 import type { Finding } from "./functions/rotation-function.ts";
 
 export type Retirement = Pick<VersionEvidence, "isRetired" | "isRetirable" | "hasMoved" | "why">;
@@ -80,7 +80,7 @@ export class RetiredLogins {
     const seen = this.#readLogin(versionId);
     if (seen === undefined) return { why: "only the rotation of a database login proves anything" };
 
-    this.#objections ??= objectionsTo(call, secret);
+    this.#objections ??= findUnlistedAddresses(call, secret);
     const [objection] = await this.#objections;
     if (objection) return { why: objection.sentence, hasMoved: objection.verdict === "fails" };
 

@@ -8,10 +8,10 @@ import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
 import { rotationDueAt } from "../../core/secrets/rotation.ts";
 import { countRotations, type RotationCounts } from "./operations/rotation-counts.ts";
-import { movedProblem } from "./moved-database.ts";
-import { takenBack } from "./strategies/same-server.ts";
+import { findReasonToWait } from "./moved-database.ts";
+import { takenBackPrefix } from "./strategies/same-server.ts";
 import { authorizedCall, ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
-import { askStandbys, standbysOf, type Doubt } from "./standbys.ts";
+import { askStandbys, standbysOf, type PossibleTakeover } from "./standbys.ts";
 import { isPostponed, LoginChecks } from "./login-checks.ts";
 import { targetPlace, Turns, maxTurns, type TargetPlace } from "./turns.ts";
 import { BackgroundJob, type JobDeps } from "../../core/services/background-job.ts";
@@ -46,7 +46,7 @@ export class RotationScheduler {
   /** Targets of waiting secrets, by name. Cached so that a scan need not decrypt them again. */
   readonly #places = new Map<string, TargetPlace>();
 
-  readonly #waiting = new Map<string, Doubt>();
+  readonly #waiting = new Map<string, PossibleTakeover>();
   readonly #held = new Map<string, Hold>();
   /** When to ask each region again that did not respond. */
   readonly #silent = new Map<string, number>();
@@ -98,7 +98,7 @@ export class RotationScheduler {
   }
 
   /** The due rotations that wait for another region, by the secret's name. */
-  get waiting(): ReadonlyMap<string, Doubt> {
+  get waiting(): ReadonlyMap<string, PossibleTakeover> {
     return this.#stillDue(this.#waiting);
   }
 
@@ -198,7 +198,7 @@ export class RotationScheduler {
   /** A rotation that was taken back waits for a retry, because each try interrupts logins. */
   #isResting(secret: SecretRecord, nowMs: number): boolean {
     const { state, problem = "" } = secret.rotation?.run ?? {};
-    if (state === "failed" && problem.startsWith(takenBack)) return true;
+    if (state === "failed" && problem.startsWith(takenBackPrefix)) return true;
     return this.#mustAsk(secret) && (this.#held.get(secret.name)?.againMs ?? 0) > nowMs;
   }
 
@@ -213,7 +213,7 @@ export class RotationScheduler {
     const { services } = this.#deps;
     const { name, arn } = secret;
     const problem =
-      this.#mustAsk(secret) && (await movedProblem(authorizedCall(this.#deps), secret));
+      this.#mustAsk(secret) && (await findReasonToWait(authorizedCall(this.#deps), secret));
     if (problem) {
       this.#held.set(name, { problem, againMs: services.clock.monotonicMs() + pollMs });
       return 0;

@@ -36,7 +36,7 @@ export function standbysOf(view: StateView, secret: SecretRecord): readonly stri
 }
 
 /** A standby that has taken a secret over, or may have. */
-export interface Doubt {
+export interface PossibleTakeover {
   readonly region: string;
   /** This is true if the region says that it is the primary, and false if it does not respond. */
   readonly isPrimary: boolean;
@@ -46,7 +46,7 @@ export interface Doubt {
 export async function askStandbys(
   { group: { view }, extensions }: ServiceDeps,
   secret: SecretRecord,
-): Promise<Doubt | undefined> {
+): Promise<PossibleTakeover | undefined> {
   for (const region of standbysOf(view, secret)) {
     for (const isPrimaryIn of extensions.primaries) {
       const isPrimary = await isPrimaryIn(region, secret.name);
@@ -56,7 +56,7 @@ export async function askStandbys(
   return undefined;
 }
 
-export function describeTakeover({ region, isPrimary }: Doubt): string {
+export function describeTakeover({ region, isPrimary }: PossibleTakeover): string {
   return isPrimary
     ? `${region} has taken the secret over`
     : `${region} does not respond, and may have taken the secret over`;
@@ -66,7 +66,7 @@ export function describeTakeover({ region, isPrimary }: Doubt): string {
  * Reports the waiting rotations to `doctor`. `waiting` is keyed by the secret's name. Rotations
  * that wait for the same reason get one warning, which names the first and counts the others.
  */
-export function waitProblems(waiting: ReadonlyMap<string, Doubt>): Problem[] {
+export function reportWaitingRotations(waiting: ReadonlyMap<string, PossibleTakeover>): Problem[] {
   const byCause = new Map<string, { name: string; region: string; others: number }>();
   for (const [name, takeover] of waiting) {
     const cause = describeTakeover(takeover);

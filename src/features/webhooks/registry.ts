@@ -15,7 +15,7 @@ import type { WebhookEvent } from "../../core/services/conditions.ts";
 import { webhookNames } from "../../core/services/cluster/webhook-names.ts";
 import { webhookRequirements } from "./requirements.ts";
 import { regionRequirements } from "../replication/api.ts";
-import { maySeeDefinition, reachedBy } from "../environments/api.ts";
+import { maySeeDefinition, findReachedEnvironments } from "../environments/api.ts";
 
 export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[] {
   return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);
@@ -48,7 +48,9 @@ export class Subscription {
     if (this.#webhook.inherited !== true) return;
     for (const name of new Set(names)) {
       if (this.#covers(name)) continue;
-      const folders = (await reachedBy(this.#creator, [name])).filter((each) => this.#covers(each));
+      const folders = (await findReachedEnvironments(this.#creator, [name])).filter((each) =>
+        this.#covers(each),
+      );
       if (folders.length > 0) this.#reached.set(name, folders);
     }
   }

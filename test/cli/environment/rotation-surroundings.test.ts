@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
-import { rotationPlan } from "../../../src/features/rotation/shared/rotation-setup.ts";
+import { planRotation } from "../../../src/features/rotation/shared/rotation-setup.ts";
 import { readSources } from "../../../src/features/rotation/shared/surroundings.ts";
 import { storeAll } from "../../support/defined-environment.ts";
 import { freePort } from "../../support/private-server.ts";
@@ -26,11 +26,11 @@ describe("the surroundings of a rotation set-up", () => {
 
   async function plan(...lists: string[][]) {
     const sources = (await readSources(node.client, { name: home })) ?? assert.fail();
-    return rotationPlan(
+    return planRotation(
       sources,
       "DB_URL",
       {},
-      { reader: node.client, lists, dryRun: () => Promise.resolve(0) },
+      { client: node.client, lists, dryRun: () => Promise.resolve(0) },
     );
   }
 
@@ -136,7 +136,7 @@ describe("the surroundings of a rotation set-up", () => {
   it("moves the password only if its protection can follow", async () => {
     const [secretId, tags] = [`${home}DB_URL`, [{ key: "team", value: "a" }]];
     await node.client.tagResource({ secretId, tags });
-    assert.deepEqual((await plan()).ofLogin[0]?.tags, tags);
+    assert.deepEqual((await plan()).loginChanges[0]?.tags, tags);
     await node.client.createSecret({
       name: `${home}URL`,
       secretString: url,

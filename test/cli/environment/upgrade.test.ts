@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { firstDefinitions } from "../../../src/features/environments/shared/plan-definition.ts";
+import { planFirstDefinitions } from "../../../src/features/environments/shared/plan-definition.ts";
 import { emptyDefinition } from "../../../src/features/environments/shared/read-definitions.ts";
 import { startDevNode } from "../dev-node.ts";
 
@@ -11,7 +11,10 @@ describe("a region that is being upgraded", () => {
     await assert.rejects(node.holdfast("env create dev/"), /cannot define environments yet/);
 
     const wanted = new Map([["new/", emptyDefinition]]);
-    assert.equal(await firstDefinitions(node.client, wanted), "The region is being upgraded.");
-    assert.equal(await firstDefinitions(await node.user("ann"), wanted), "You may not write new/.");
+    assert.equal(await planFirstDefinitions(node.client, wanted), "The region is being upgraded.");
+    assert.equal(
+      await planFirstDefinitions(await node.user("ann"), wanted),
+      "You may not write new/.",
+    );
   });
 });

@@ -8,7 +8,7 @@ import { ownFeatureLevel } from "../../../src/core/machine/feature-level.ts";
 import { purgedTable } from "../../../src/core/machine/history.ts";
 import type { ServiceDeps } from "../../../src/core/services/deps.ts";
 import { openDatabase, type Database } from "../../../src/core/storage/leveldb/database.ts";
-import { readsOf } from "../../../src/features/environments/cached-reads.ts";
+import { getNodeReads } from "../../../src/features/environments/cached-reads.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { issuer, someKeys } from "../../core/services/access/known-identity.ts";
@@ -216,7 +216,7 @@ describe("a cached read of an environment", () => {
         await compare(node, session("one"), read);
         await write("app/prod/KEY");
         await regions.settle();
-        const { cache } = readsOf(node);
+        const { cache } = getNodeReads(node);
         const { hits, misses } = cache;
         await compare(node, { ...session("two"), sourceIp: "127.0.0.3" }, read);
         assert.deepEqual(
@@ -325,7 +325,7 @@ describe("a cached read of an environment", () => {
           for (const each of step ? chosen : []) await compare(...each, `${title} ${at}`);
         }
       }
-      for (const node of nodes) assert.ok(readsOf(node).cache.hits > 0);
+      for (const node of nodes) assert.ok(getNodeReads(node).cache.hits > 0);
     });
   }
 });

@@ -8,7 +8,7 @@ import { sessionCaller, type Principal, type Session } from "../../../src/core/a
 import { purgedTable } from "../../../src/core/machine/history.ts";
 import type { Caller, RequestSubject } from "../../../src/core/services/authorization/caller.ts";
 import { openDatabase } from "../../../src/core/storage/leveldb/database.ts";
-import { readsOf } from "../../../src/features/environments/cached-reads.ts";
+import { getNodeReads } from "../../../src/features/environments/cached-reads.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { someKeys } from "../../core/services/access/known-identity.ts";
@@ -183,7 +183,7 @@ describe("a cached environment", () => {
     await read();
     const simulated = { ...shop.parts, isSimulated: true } as const;
     await observe(simulated, { principal: administrator }, ["GetSecretValue", { secretId }]);
-    assert.equal(readsOf(shop.parts).cache.hits, 0);
+    assert.equal(getNodeReads(shop.parts).cache.hits, 0);
   });
 
   it("is never a partial result", async () => {
@@ -191,7 +191,7 @@ describe("a cached environment", () => {
     const request = { folders: ["dev/"], view: "sources" } as const;
     await shop.call("GetEnvironment", request, user);
     await shop.call("GetEnvironment", request, user);
-    assert.equal(readsOf(shop.parts).cache.hits, 0);
+    assert.equal(getNodeReads(shop.parts).cache.hits, 0);
   });
 
   it("is not served after the keyring is written", async () => {
@@ -199,7 +199,7 @@ describe("a cached environment", () => {
     await read();
     view.absorb([{ row: "keyring", record: view.keyring() ?? assert.fail() }]);
     await read();
-    assert.equal(readsOf(shop.parts).cache.hits, 0);
+    assert.equal(getNodeReads(shop.parts).cache.hits, 0);
   });
 
   it("takes its date from the record of a purge in its folder", async () => {

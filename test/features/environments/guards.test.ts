@@ -10,7 +10,7 @@ import type { SecretRecord } from "../../../src/core/secrets/secret.ts";
 import type { RequestSubject } from "../../../src/core/services/authorization/caller.ts";
 import { requireKeyring } from "../../../src/core/services/deps.ts";
 import { defaultRequestRates, RateLimits } from "../../../src/core/services/rate-limits.ts";
-import { Sources, versionIdOf } from "../../../src/features/environments/sources.ts";
+import { Sources, findVersionId } from "../../../src/features/environments/sources.ts";
 import { addUser, callOn } from "../../core/services/access/known-user.ts";
 import { announceOn } from "../../core/services/announced-members.ts";
 import { assertRefused, callerOf, refusalOf } from "../../core/services/service-node.ts";
@@ -222,7 +222,7 @@ describe("a read of an environment", () => {
     const [record, sources] = [recordOf("dev/KEY"), newSources()];
     const open = (at: number) => {
       plant(record, `V${at}`);
-      return sources.open({ ...record, name: `V${at}` }, versionIdOf(record) ?? "");
+      return sources.open({ ...record, name: `V${at}` }, findVersionId(record) ?? "");
     };
     times(1_000, open);
     assert.throws(() => open(1_000), /more than 1000 secrets/);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { acceptanceLimits } from "../../../src/contract/limits.ts";
 import { parseAcceptances } from "../../../src/features/incidents/shared/acceptance-file.ts";
-import { listOf } from "../../../src/features/incidents/shared/checklist.ts";
+import { formatAcceptanceFile } from "../../../src/features/incidents/shared/checklist.ts";
 import {
   offboard,
   type OffboardOptions,
@@ -289,7 +289,10 @@ describe("the report of an offboarding", () => {
     it("saves only the chosen row, even if its version's ID names another", async () => {
       see(current, "v1\napp/OTHER");
       see(current, "v1", "app/OTHER");
-      const file = listOf((await report()).checklist, ({ Name }) => Name === name).join("\n");
+      const file = formatAcceptanceFile(
+        (await report()).checklist,
+        ({ Name }) => Name === name,
+      ).join("\n");
       const { states } = await report({ accept: parseAcceptances(file) });
       assert.deepEqual(states, { [name]: "accepted", "app/OTHER": "in-use" });
     });

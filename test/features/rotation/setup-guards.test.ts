@@ -7,7 +7,7 @@ import {
   type SetupCalls,
 } from "../../../src/features/rotation/shared/apply-setup.ts";
 import {
-  rotationPlan,
+  planRotation,
   type PlanCalls,
   type RotationChoices,
   type RotationPlan,
@@ -34,11 +34,11 @@ async function planIn(
   choices: RotationChoices = {},
   calls: Partial<PlanCalls> = {},
 ): Promise<RotationPlan> {
-  const reader = clientFor(node);
-  const sources = await readSources(reader, { name: "app/" });
+  const client = clientFor(node);
+  const sources = await readSources(client, { name: "app/" });
   assert.ok(sources);
-  return rotationPlan(sources, "DB_URL", choices, {
-    reader,
+  return planRotation(sources, "DB_URL", choices, {
+    client,
     lists: [],
     dryRun: async () => 0,
     ...calls,
@@ -59,7 +59,7 @@ describe("a rotation set-up and the protection of the password", () => {
     const node = await nodeWith(app);
     await node.call("TagResource", { secretId, tags });
 
-    assert.deepEqual((await planIn(node)).ofLogin[0]?.tags, tags);
+    assert.deepEqual((await planIn(node)).loginChanges[0]?.tags, tags);
   });
 
   it("rejects two copies whose tags disagree", async () => {
@@ -92,9 +92,9 @@ describe("a rotation set-up and the protection of the password", () => {
   });
 
   it("marks the versions that it writes, since they change no password", async () => {
-    const { ofVariables } = await planIn(await nodeWith(app));
+    const { variableChanges } = await planIn(await nodeWith(app));
 
-    assert.match(String(ofVariables[0]?.versions?.[0]?.versionId), /^rotation-setup-/);
+    assert.match(String(variableChanges[0]?.versions?.[0]?.versionId), /^rotation-setup-/);
   });
 });
 
@@ -123,12 +123,12 @@ describe("a rotation set-up and other variables", () => {
 
   it("reports an environment that it may not read", async () => {
     const node = await nodeWith(included);
-    const reader = clientFor(
+    const client = clientFor(
       node,
       await userWithout(node, "secretsmanager:GetSecretValue", "job/URL"),
     );
 
-    assert.match((await planIn(node, {}, { reader })).notes.join(), /Not checked: job\//);
+    assert.match((await planIn(node, {}, { client })).notes.join(), /Not checked: job\//);
   });
 
   it("attempts no read of an environment with a variable that it may not read", async () => {
@@ -168,7 +168,7 @@ describe("a rotation set-up and the login's addresses", () => {
   };
 
   it("gives a new login an empty sameServer, so that a move holds its rotations", async () => {
-    assert.deepEqual(fieldIn((await planIn(await nodeWith(app))).ofLogin, "sameServer"), []);
+    assert.deepEqual(fieldIn((await planIn(await nodeWith(app))).loginChanges, "sameServer"), []);
   });
 
   it("stores a pooler with its own name for the database", async () => {
@@ -177,17 +177,17 @@ describe("a rotation set-up and the login's addresses", () => {
       "app/POOL_URL": `postgres://app:${password}@127.0.0.1:6432/pooled`,
     });
 
-    const { ofLogin } = await planIn(node, { sameServer: ["POOL_URL"] });
+    const { loginChanges } = await planIn(node, { sameServer: ["POOL_URL"] });
 
-    assert.deepEqual(fieldIn(ofLogin, "sameServer"), ["127.0.0.1:6432/pooled"]);
+    assert.deepEqual(fieldIn(loginChanges, "sameServer"), ["127.0.0.1:6432/pooled"]);
   });
 
   it("keeps exactly the stored addresses that a variable still names", async () => {
     const login = loginWith({ dbname: "shop", sameServer: ["127.0.0.2:5432", "127.0.0.3:5432"] });
 
-    const { ofLogin } = await planIn(await nodeWith({ ...moved, "app/DB_LOGIN": login }));
+    const { loginChanges } = await planIn(await nodeWith({ ...moved, "app/DB_LOGIN": login }));
 
-    assert.deepEqual(fieldIn(ofLogin, "sameServer"), ["127.0.0.2:5432"]);
+    assert.deepEqual(fieldIn(loginChanges, "sameServer"), ["127.0.0.2:5432"]);
   });
 
   it("warns if the variables name only a replica", async () => {
@@ -199,10 +199,10 @@ describe("a rotation set-up and the login's addresses", () => {
   });
 
   it("points the login at the server to which its variable has moved", async () => {
-    const { login, ofLogin } = await planIn(await nodeWith(moved));
+    const { login, loginChanges } = await planIn(await nodeWith(moved));
 
     assert.equal(login, "app/DB_LOGIN");
-    assert.equal(fieldIn(ofLogin, "host"), "127.0.0.2");
+    assert.equal(fieldIn(loginChanges, "host"), "127.0.0.2");
   });
 
   it("rejects a move while another variable uses the old server", async () => {

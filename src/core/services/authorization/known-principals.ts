@@ -42,10 +42,10 @@ import { prefixText, secretOf, withoutExceptions } from "../../access/grant-scop
 import { readyMadePolicy } from "../../access/ready-made-policies.ts";
 import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 import {
-  derivedFrom,
+  deriveGrant,
   firstSegment,
   isShare,
-  qualifies,
+  qualifiesForShare,
   storedHolderOf,
   type Share,
 } from "./shares.ts";
@@ -185,8 +185,10 @@ export class KnownPrincipals {
   /** Returns what a grant with these terms derives from the shares in force at `time`. */
   derivedBy(terms: GrantTerms, time: number): readonly GrantTerms[] {
     return this.sharesNear(terms.prefix)
-      .filter((share) => (share.expiresAt ?? Infinity) > time && qualifies(terms.prefix, share))
-      .map((share) => derivedFrom(terms, share));
+      .filter(
+        (share) => (share.expiresAt ?? Infinity) > time && qualifiesForShare(terms.prefix, share),
+      )
+      .map((share) => deriveGrant(terms, share));
   }
 
   /** The current records, without a cache. */
@@ -399,9 +401,11 @@ export class KnownPrincipals {
   }
 
   #deriveGrants({ grant: parent, name: origin }: GrantedPolicy): readonly GrantedPolicy[] {
-    const shares = this.sharesNear(parent.prefix).filter((each) => qualifies(parent.prefix, each));
+    const shares = this.sharesNear(parent.prefix).filter((each) =>
+      qualifiesForShare(parent.prefix, each),
+    );
     return shares.flatMap((share) => {
-      const derived = this.granted(derivedFrom(parent, share));
+      const derived = this.granted(deriveGrant(parent, share));
       // `accessRequestIn` parses this name, so that an audit record can name the parent's request.
       const name = `share of ${prefixText(share.prefix)} with ${shareHolder(share.readersOf)} and ${origin}`;
       return derived ? { ...derived, name, through: { parent, share } } : [];

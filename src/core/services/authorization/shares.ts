@@ -54,7 +54,7 @@ export function holderOfGrant(stored: string, { readersOf }: Grant): string {
  * readers' folder, and the source must lie outside the grant's own folder. A source inside that
  * folder is either open already, or is an exception of the grant and must stay closed.
  */
-export function qualifies(prefix: string, share: Share): boolean {
+export function qualifiesForShare(prefix: string, share: Share): boolean {
   return contains(prefix, share.readersOf) && !share.prefix.startsWith(withoutExceptions(prefix));
 }
 
@@ -62,7 +62,7 @@ export function qualifies(prefix: string, share: Share): boolean {
  * Returns the grant that a qualifying parent derives from the share. Folders that the parent leaves
  * out stay closed. All other fields, such as the ID, are those of the parent.
  */
-export function derivedFrom<Terms extends GrantTerms>(parent: Terms, share: Share): Terms {
+export function deriveGrant<Terms extends GrantTerms>(parent: Terms, share: Share): Terms {
   const end = Math.min(parent.expiresAt ?? Infinity, share.expiresAt ?? Infinity);
   const exceptions = exceptionsOf(parent.prefix).filter((each) => each.startsWith(share.prefix));
   return {

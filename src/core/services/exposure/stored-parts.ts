@@ -13,7 +13,10 @@ import { decryptingMaterial } from "../keys/key-material-of.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { isMet, required } from "../requirements.ts";
 import { secretRequirements } from "../secrets/requirements.ts";
-import { isMarkedAsDefinition, sourcesIn } from "../../../contract/environment-definition.ts";
+import {
+  isMarkedAsDefinition,
+  definitionSources,
+} from "../../../contract/environment-definition.ts";
 
 export interface StoredPart extends Part {
   readonly bytes: Uint8Array;
@@ -29,7 +32,9 @@ export function partsIn({ name, tags }: Named, content: Uint8Array): StoredPart[
   const whole = content.subarray(0, content.findLastIndex((at) => at !== 0x0a && at !== 0x0d) + 1);
   const text = textOf(whole);
   // A definition holds only names.
-  if (isMarkedAsDefinition({ name, tags }) && sourcesIn(name, text) !== undefined) return [];
+  if (isMarkedAsDefinition({ name, tags }) && definitionSources(name, text) !== undefined) {
+    return [];
+  }
   const variable = name.slice(name.lastIndexOf("/") + 1);
   // An empty variable is stored as JSON, and gives away no more than a setting.
   const isEmpty = text === JSON.stringify({ [variable]: "" });

@@ -21,7 +21,7 @@ import {
   type Template,
 } from "../../../contract/references.ts";
 import type { Binding, Evaluator } from "./evaluator.ts";
-import { isLive, originOf, type Folder, type Variable } from "./variables.ts";
+import { isLive, formatOrigin, type Folder, type Variable } from "./variables.ts";
 
 /**
  * Returns a reference to the variable's origin. Throws `ResolveError` if several origins set the
@@ -30,8 +30,8 @@ import { isLive, originOf, type Folder, type Variable } from "./variables.ts";
 export function referenceTo(variable: Variable): Reference {
   const { name, secret, key, rivals, prefix } = variable;
   if (rivals.length === 0) return { secretId: secret.name, key };
-  const origins = [...rivals, variable].map(originOf).join(" and ");
-  const choice = `${name}={{holdfast:./${originOf(variable).slice(prefix.length)}}}`;
+  const origins = [...rivals, variable].map(formatOrigin).join(" and ");
+  const choice = `${name}={{holdfast:./${formatOrigin(variable).slice(prefix.length)}}}`;
   const remedy = commandLine("set", choice, { environment: prefix });
   throw new ResolveError(
     `${origins} would each set ${name}. Choose one, for example with: ${remedy}`,
@@ -42,7 +42,7 @@ export function referenceTo(variable: Variable): Reference {
  * Makes the evaluator insert `value` wherever another value refers to the variable. For example, a
  * developer's own DB_HOST from `.env.local` then also appears in DB_URL.
  */
-export function overrideSources(
+export function overrideVariable(
   variable: Variable,
   value: Template,
   evaluator: Pick<Evaluator, "override">,
@@ -61,7 +61,7 @@ export function winnersOf(variables: ReadonlyMap<string, Variable>): ReadonlyMap
   const winners = new Map<string, Variable>();
   for (const variable of variables.values()) {
     for (const origin of variable.covered) {
-      if (origin.prefix !== variable.prefix) winners.set(originOf(origin), variable);
+      if (origin.prefix !== variable.prefix) winners.set(formatOrigin(origin), variable);
     }
   }
   return winners;
@@ -130,7 +130,7 @@ function redirect(reference: Reference, variable: Variable): Reference {
   const { secretId, key } = referenceTo(variable);
   if (key !== undefined && reference.key !== undefined) {
     throw new ResolveError(
-      `Cannot resolve ${nameOf(reference)}: ${originOf(variable)} is itself a key`,
+      `Cannot resolve ${nameOf(reference)}: ${formatOrigin(variable)} is itself a key`,
     );
   }
   return { ...reference, secretId, key: key ?? reference.key };
@@ -145,7 +145,7 @@ function redirect(reference: Reference, variable: Variable): Reference {
  *   then `shared/SMTP_URL` may refer to that secret in every environment that includes `shared/`.
  * - If `from` is outside the folders too, the definition of an included folder that uses `from`.
  */
-export function isUsable(
+export function mayReferOutside(
   folders: readonly Pick<Folder, "prefix" | "definition">[],
   name: string,
   from: string,

@@ -12,9 +12,13 @@ import type {
 } from "../../../generated/public-contract.ts";
 import { plainTag } from "../../../contract/sensitive.ts";
 import type { Protection, Wanted } from "./changes.ts";
-import { foldersWith, unless, type EnvironmentClient } from "./read-definitions.ts";
+import {
+  findEnvironmentFolders,
+  ignoreErrorCodes,
+  type EnvironmentClient,
+} from "./read-definitions.ts";
 import { foldersIn } from "./load.ts";
-import { isSetting, variablesOf, type Source } from "./variables.ts";
+import { isSetting, variablesOf, type VariableOrigin } from "./variables.ts";
 
 export interface Describer {
   describeSecret(request: { secretId: string }): Promise<DescribeSecretResponse>;
@@ -55,9 +59,9 @@ function tagsToCarry({ tags }: DescribeSecretResponse): Tag[] {
  * `former` is a list because `holdfast edit` recognizes a rename by the value, which several of the
  * old variables may have had.
  */
-export async function renamedFrom(
+export async function prepareRename(
   client: Describer,
-  former: readonly Source[],
+  former: readonly VariableOrigin[],
 ): Promise<Omit<Wanted, "value"> | { readonly reason: string }> {
   const rotated = former.find(({ secret }) => secret.isRotated)?.secret.name;
   if (rotated !== undefined) {
@@ -91,10 +95,10 @@ export async function renamedFrom(
  * message if the target's secret lacks a resource policy, encryption key or tag that protects the
  * value now. Settings are not checked, because they are not sensitive.
  */
-export async function lossIn(
+export async function findLostProtection(
   client: Describer,
-  { secret: target }: Source,
-  former: readonly Source[],
+  { secret: target }: VariableOrigin,
+  former: readonly VariableOrigin[],
 ): Promise<string | undefined> {
   const readPolicy = async (secretId: string): Promise<string | undefined> => {
     const { resourcePolicy } = await client.getResourcePolicy({ secretId });
@@ -127,14 +131,17 @@ export async function lossIn(
  * renamed to DB_HOST, production gets the inherited DB_HOST and not its own value. The environments
  * in `renamedIn` are skipped, because the caller renames the variable there too.
  */
-export async function strandedOverrides(
+export async function warnOfStrandedOverrides(
   client: EnvironmentClient,
   folder: string,
   name: string,
   renamedIn: readonly string[] = [],
 ): Promise<string[]> {
   const stranded: string[] = [];
-  const includers = await unless(["unknown_operation"], foldersWith(client, { source: folder }));
+  const includers = await ignoreErrorCodes(
+    ["unknown_operation"],
+    findEnvironmentFolders(client, { source: folder }),
+  );
   for (const includer of includers?.filter((each) => !renamedIn.includes(each)) ?? []) {
     const folders = foldersIn(await client.getEnvironment({ name: includer, view: "secrets" }));
     const ownVariables = variablesOf(folders.slice(-1));

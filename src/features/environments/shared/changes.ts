@@ -18,7 +18,7 @@ import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import type { Definition } from "../../../contract/environment-definition.ts";
 import type { SecretChange } from "../../../generated/public-contract.ts";
 import { isSameValue } from "../../undo/shared/values.ts";
-import { isGuardedInEnvironment, powerOf } from "./guarded-names.ts";
+import { isGuardedInEnvironment, describeWhatItControls } from "./guarded-names.ts";
 import { brokenReferences, createVariableLocator, referencesIn } from "./links.ts";
 import { PlannedFolder, storedValue } from "./planned-folder.ts";
 import { chooseMark, markAfterWrite } from "./setting-marks.ts";
@@ -27,13 +27,13 @@ import { checkWrite, planNamedWrite, planWriteLike, type Write } from "./variabl
 import {
   isSetting,
   lastFolder,
-  originOf,
-  sourcesIn,
+  formatOrigin,
+  originsIn,
   variablesOf,
   type Content,
   type Folder,
   type FolderSecret,
-  type Source,
+  type VariableOrigin,
   type Variable,
 } from "./variables.ts";
 
@@ -58,7 +58,7 @@ export interface Wanted {
    * Names the variable from which the value is promoted. A new variable is stored in the same way:
    * `dev/db#host` is promoted to `prod/db#host`, so references to `./db#host` still resolve.
    */
-  readonly like?: Source;
+  readonly like?: VariableOrigin;
   /** If this is true and the environment already inherits the same value, no override is stored. */
   readonly mayInherit?: boolean;
   /** The variable's secret gets this metadata from the secret that held the value before. */
@@ -84,7 +84,7 @@ export interface Step {
   /**
    * Says where the variable will be stored or, for `delete` and `cannot`, where it is stored now.
    */
-  readonly source?: Source | undefined;
+  readonly source?: VariableOrigin | undefined;
 }
 
 export interface Plan {
@@ -114,7 +114,7 @@ export interface PlanChoices {
  * not know the variables in it. Other secrets may be unread, but the planner then writes them even
  * if the value is the same.
  */
-export function changesFor(
+export function planVariableChanges(
   folders: readonly Folder[],
   wanted: ReadonlyMap<string, Wanted>,
   choices: PlanChoices,
@@ -175,7 +175,12 @@ export function withoutGuarded({
   });
 }
 
-function cannot(name: string, reason: string, obstacle?: Step["obstacle"], source?: Source): Step {
+function cannot(
+  name: string,
+  reason: string,
+  obstacle?: Step["obstacle"],
+  source?: VariableOrigin,
+): Step {
   return { name, action: "cannot", notes: [reason], obstacle, source };
 }
 
@@ -220,7 +225,7 @@ class Planner {
     if (current.rivals.length > 0) return this.#write(name, value, wanted);
 
     const isInOwnFolder = current.prefix === this.#folder.prefix;
-    if (isInOwnFolder && wanted.details && sourcesIn(current.prefix, current.secret).length > 1) {
+    if (isInOwnFolder && wanted.details && originsIn(current.prefix, current.secret).length > 1) {
       const remedy = quotedCommand("secret update", current.secret.name);
       const reason = `it is one key of ${current.secret.name}, whose keys share a note and an expiry`;
       return cannot(name, `${reason}. Change those with ${remedy}`);
@@ -266,7 +271,7 @@ class Planner {
    * Plans a new value. The planner stores it in the same way as the variable `model` if that is
    * possible, and otherwise in a secret that has the variable's name.
    */
-  #write(name: string, value: Content, wanted: Wanted, model?: Source): Step {
+  #write(name: string, value: Content, wanted: Wanted, model?: VariableOrigin): Step {
     const likeModel = model && planWriteLike(this.#folder, name, value, model);
     const write = likeModel ?? planNamedWrite(this.#folder, name, value);
     if (typeof write === "string") return cannot(name, write);
@@ -306,14 +311,14 @@ class Planner {
   #describeWrite(name: string, value: Content, before: FolderSecret, after: FolderSecret): Step {
     const { prefix } = this.#folder;
     const current = this.#variables.get(name);
-    const origin = sourcesIn(prefix, after).find((each) => each.name === name);
+    const origin = originsIn(prefix, after).find((each) => each.name === name);
     const isNowSetting = origin !== undefined && isSetting(origin);
 
     const notes: string[] = [];
-    if (origin?.isOwn === false) notes.push(`in ${originOf(origin)}`);
+    if (origin?.isOwn === false) notes.push(`in ${formatOrigin(origin)}`);
     if (current !== undefined && current.secret.name !== after.name) {
       const relation = this.#isInherited(current) ? "now overrides" : "in place of";
-      const replaced = [current, ...current.rivals].map(originOf);
+      const replaced = [current, ...current.rivals].map(formatOrigin);
       notes.push(`${relation} ${replaced.join(" and ")}`);
     }
     const losesMark = before.mark !== undefined && after.mark !== before.mark;
@@ -326,9 +331,9 @@ class Planner {
       this.#variables.has(other) || this.#folder.has(prefix + other);
     notes.push(...findLikelyMistakes(name, value, isVariable));
     if (origin !== undefined && isGuardedInEnvironment(name)) {
-      const flag = `--env '${name}=${originOf(origin)}'`;
+      const flag = `--env '${name}=${formatOrigin(origin)}'`;
       notes.push(
-        `${quotedCommand("run")} will not start with it unless you add ${flag}, because it controls ${powerOf(name)}`,
+        `${quotedCommand("run")} will not start with it unless you add ${flag}, because it controls ${describeWhatItControls(name)}`,
       );
     }
 
@@ -354,9 +359,9 @@ class Planner {
     const removed = inOwnFolder.filter(({ secret }) => secret.isRotated !== true);
     for (const { secret, key } of removed) this.#folder.remove(secret.name, key);
 
-    const notes = removed.filter(({ isOwn }) => !isOwn).map((each) => `from ${originOf(each)}`);
+    const notes = removed.filter(({ isOwn }) => !isOwn).map((each) => `from ${formatOrigin(each)}`);
     const successor = origins.find((each) => !removed.includes(each));
-    if (successor !== undefined) notes.push(`it now comes from ${originOf(successor)}`);
+    if (successor !== undefined) notes.push(`it now comes from ${formatOrigin(successor)}`);
     return { name, action: "delete", notes, source: current };
   }
 }

@@ -30,7 +30,7 @@ export function engineOf(word: string | undefined): Engine | undefined {
 /**
  * Returns the first engine that has this default port, so 3306 gives `mysql` and never `mariadb`.
  */
-export function engineAt(port: number | undefined): Engine | undefined {
+export function engineAtPort(port: number | undefined): Engine | undefined {
   return engineNames.find((name) => engines[name].port === port);
 }
 

@@ -50,6 +50,6 @@ export function isReservedInProject(name: string): boolean {
 }
 
 /** Completes the message "NAME controls ..." for a guarded or reserved variable. */
-export function powerOf(name: string): string {
+export function describeWhatItControls(name: string): string {
   return loader.test(name) ? "the code that a program loads" : "where a program connects";
 }

@@ -1,4 +1,4 @@
-// Converts a .env file to the wanted variables that `changesFor` takes.
+// Converts a .env file to the wanted variables that `planVariableChanges` takes.
 //
 // After the import, a program gets the same values as it got from the file. Where possible,
 // `URL=pg://${HOST}/shop` is stored as `pg://{{holdfast:./HOST}}/shop`, so that URL follows later

@@ -26,10 +26,10 @@ import {
   type Stored,
 } from "./evaluator.ts";
 import {
-  isClosed,
+  hasUnreadVariables,
   isLive,
   lastFolder,
-  originOf,
+  formatOrigin,
   variablesOf,
   type Content,
   type Folder,
@@ -72,7 +72,7 @@ export function createVariableLocator(folders: readonly Folder[]): (text: string
     if (variable === undefined) return undefined;
     const name = absoluteId(secretId, prefix);
     if (secrets.some((each) => each.name === name && isLive(each))) return undefined;
-    const origin = originOf(variable);
+    const origin = formatOrigin(variable);
     return variable.prefix === prefix ? `./${origin.slice(prefix.length)}` : origin;
   };
   return (text) => withReferences(text, locate);
@@ -93,14 +93,14 @@ type Renderer = (
  * that may exist but is not at hand: an unread secret, a particular version, or a secret outside
  * the folders.
  */
-export function rendererOf(
+export function createRenderer(
   folders: readonly Folder[],
   supplyUnknown: (reference: Reference) => Stored,
 ): Renderer {
   const liveSecrets = folders.flatMap(({ secrets }) => secrets.filter(isLive));
   const secretsByName = new Map(liveSecrets.map((secret) => [secret.name, secret]));
   const hasUnknownVariables = folders.some(({ prefix, secrets }) =>
-    secrets.some((each) => isClosed(prefix, each)),
+    secrets.some((each) => hasUnreadVariables(prefix, each)),
   );
   const evaluator = new Evaluator("environment");
   evaluator.binding = bindingOf(folders, variablesOf(folders));
@@ -138,7 +138,7 @@ export function rendererOf(
 
 /** Maps the name of each variable that is known not to resolve to the reason. */
 export function brokenReferences(folders: readonly Folder[]): ReadonlyMap<string, string> {
-  const render = rendererOf(folders, ({ secretId }) => ({ name: secretId }));
+  const render = createRenderer(folders, ({ secretId }) => ({ name: secretId }));
   const reasons = new Map<string, string>();
   for (const [name, { secret, key }] of variablesOf(folders)) {
     const rendered = render({ secretId: secret.name, key });

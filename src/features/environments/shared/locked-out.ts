@@ -16,7 +16,11 @@ import {
 import { foldersIn } from "./load.ts";
 import { hasVariables, isNamedByValue, lastFolder, variablesOf } from "./variables.ts";
 import { pagesOf } from "../../../contract/pages.ts";
-import { unless, type EnvironmentClient, type Subject } from "./read-definitions.ts";
+import {
+  ignoreErrorCodes,
+  type EnvironmentClient,
+  type DefinitionSubject,
+} from "./read-definitions.ts";
 
 /**
  * The client checks at most this many secrets of each added folder, because the server evaluates
@@ -32,7 +36,7 @@ interface Readers {
 
 /** Returns the readers that the definition `wanted` would lock out, and the warnings to print. */
 export async function lockedOutBy(
-  subject: Subject,
+  subject: DefinitionSubject,
   wanted: Definition,
 ): Promise<Record<"readers" | "notes", readonly string[]>> {
   const { client, home, definition, folders } = subject;
@@ -85,13 +89,13 @@ export async function lockedOutByProposal(
 
 /** Returns the present readers who lack access to at least one needed secret of the source. */
 async function findReadersWithoutAccess(
-  subject: Subject,
+  subject: DefinitionSubject,
   present: Readers | undefined,
   source: string,
 ): Promise<Readers> {
   const names = new Set<string>();
   if (present === undefined) return { names, isPartial: true };
-  const secrets = await unless(["access_denied"], listNeededSecrets(subject, source));
+  const secrets = await ignoreErrorCodes(["access_denied"], listNeededSecrets(subject, source));
   if (secrets === undefined) return { names, isPartial: true };
   let isPartial = present.isPartial || secrets.length === 0 || secrets.length > maxCheckedSecrets;
   for (const secret of secrets.slice(0, maxCheckedSecrets)) {
@@ -109,7 +113,7 @@ async function findReadersWithoutAccess(
  * because only its value says which variables it sets.
  */
 async function listNeededSecrets(
-  { client, home, variables }: Subject,
+  { client, home, variables }: DefinitionSubject,
   source: string,
 ): Promise<string[]> {
   if (!source.endsWith("/")) return [source];

@@ -81,7 +81,7 @@ export function formatAddress({ host, port }: Endpoint, engine: Engine | undefin
 }
 
 /** Splits an entry of `sameServer`, such as `pooler:6432/shop`. The database is optional. */
-export function splitEntry(entry: unknown): { address: string; dbname?: string } {
+export function splitAlias(entry: unknown): { address: string; dbname?: string } {
   const text = String(entry);
   const slash = text.indexOf("/");
   if (slash === -1) return { address: text };

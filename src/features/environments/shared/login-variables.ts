@@ -8,7 +8,7 @@
 //
 // Each result says exactly where the user and the password are written, so that a rotation set-up
 // can replace them with references. A password without a host also counts as a login here.
-import { engineAt, engineOf, namesPassword, stemOf, type Engine } from "./engines.ts";
+import { engineAtPort, engineOf, namesPassword, stemOf, type Engine } from "./engines.ts";
 import {
   connectionIn,
   endpointsIn,
@@ -144,7 +144,7 @@ function inferEngine(
   const driver = sibling("CONNECTION", "ENGINE", "DRIVER", "DIALECT", "ADAPTER", "TYPE", "CLIENT");
   // Django names a module, such as django.db.backends.postgresql.
   const driverName = driver?.value.split(".").at(-1);
-  return engineOf(driverName) ?? engineOf(name) ?? engineAt(endpoints?.[0]?.port);
+  return engineOf(driverName) ?? engineOf(name) ?? engineAtPort(endpoints?.[0]?.port);
 }
 
 function disablesTls(tls: Span | undefined): boolean {

@@ -10,10 +10,10 @@ import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { folderOf } from "../../../contract/references.ts";
 import { labelsOf } from "../../../contract/version-labels.ts";
 import {
-  foldersWith,
-  unless,
+  findEnvironmentFolders,
+  ignoreErrorCodes,
   type EnvironmentClient,
-  type Subject,
+  type DefinitionSubject,
   type Change,
 } from "./read-definitions.ts";
 import {
@@ -39,7 +39,10 @@ export interface DefinitionPlan {
 }
 
 /** Returns the change that stores `wanted`, whether or not the folder has a definition already. */
-export async function definitionChange(subject: Subject, wanted: Definition): Promise<Change> {
+export async function definitionChange(
+  subject: DefinitionSubject,
+  wanted: Definition,
+): Promise<Change> {
   const versions = [{ secretString: definitionText(wanted) }];
   return subject.definition
     ? { ...storedDefinition(subject), action: "update", versions }
@@ -47,7 +50,7 @@ export async function definitionChange(subject: Subject, wanted: Definition): Pr
 }
 
 export async function planDefinition(
-  subject: Subject,
+  subject: DefinitionSubject,
   wanted: Definition,
 ): Promise<DefinitionPlan> {
   const change = await definitionChange(subject, wanted);
@@ -65,7 +68,7 @@ type Deletion =
  * Plans one batch that deletes the definition and the folder's secrets. Leased secrets are not
  * deleted, and the result names them.
  */
-export function planDeletion(subject: Subject): Deletion {
+export function planDeletion(subject: DefinitionSubject): Deletion {
   const { home, folders } = subject;
   const { secrets = [], isPartial = false } = folders.at(-1) ?? {};
   if (isPartial) {
@@ -95,7 +98,7 @@ export function planDeletion(subject: Subject): Deletion {
  * Plans definitions for folders that have none. Returns a message instead if the caller may not
  * write them, or if the region is being upgraded.
  */
-export async function firstDefinitions(
+export async function planFirstDefinitions(
   client: EnvironmentClient,
   wanted: ReadonlyMap<string, Definition>,
 ): Promise<readonly Change[] | string> {
@@ -122,8 +125,8 @@ export async function firstDefinitions(
  * Returns the definition `before` with the entries of `added`. Each added folder goes to the end of
  * `include`, and the folders that it includes itself are placed before it.
  */
-export async function extended(
-  { client, home }: Subject,
+export async function extendDefinition(
+  { client, home }: DefinitionSubject,
   before: Definition,
   added: Definition,
 ): Promise<Definition> {
@@ -170,7 +173,7 @@ async function planFirstDefinition(
 ): Promise<Change> {
   const name = definitionName(folder);
   const versions = [{ secretString: definitionText(definition) }];
-  const old = await unless(notFoundCodes, client.describeSecret({ secretId: name }));
+  const old = await ignoreErrorCodes(notFoundCodes, client.describeSecret({ secretId: name }));
   if (old?.tags?.some(({ key }) => key === definitionTag) !== true) {
     return { name, action: "create", versions, tags: [{ key: definitionTag, value: "true" }] };
   }
@@ -179,13 +182,19 @@ async function planFirstDefinition(
   return { name, action: "update", versions, expectedVersionId, restore };
 }
 
-function storedDefinition({ home, folders }: Subject): Pick<Change, "name" | "expectedVersionId"> {
+function storedDefinition({
+  home,
+  folders,
+}: DefinitionSubject): Pick<Change, "name" | "expectedVersionId"> {
   return { name: definitionName(home), expectedVersionId: folders.at(-1)?.definitionVersionId };
 }
 
 /** Returns the folders that the folder `name` includes, or none if it has no definition. */
 async function readIncludes(client: EnvironmentClient, name: string): Promise<readonly string[]> {
-  const source = await unless(notFoundCodes, client.getEnvironment({ name, view: "secrets" }));
+  const source = await ignoreErrorCodes(
+    notFoundCodes,
+    client.getEnvironment({ name, view: "secrets" }),
+  );
   return source?.folders.at(-1)?.definition?.include ?? [];
 }
 
@@ -199,14 +208,14 @@ async function warnOfLostVariables({
   home,
   definition,
   folders,
-}: Subject): Promise<readonly string[]> {
+}: DefinitionSubject): Promise<readonly string[]> {
   const own = folders.at(-1)?.secrets.filter(hasVariables) ?? [];
   if (definition !== undefined || own.length === 0) return [];
   const losers: string[] = [];
   for (let outer = parentFolder(home); outer !== ""; outer = parentFolder(outer)) {
-    const includers = await foldersWith(client, { source: outer });
+    const includers = await findEnvironmentFolders(client, { source: outer });
     losers.push(...includers);
-    const environments = await foldersWith(client, { prefix: outer });
+    const environments = await findEnvironmentFolders(client, { prefix: outer });
     if (environments.includes(outer)) {
       // The secrets belong only to the nearest enclosing environment, so the search ends here.
       losers.unshift(outer);
@@ -228,13 +237,13 @@ function parentFolder(folder: string): string {
  * this one keep their copies of its old list.
  */
 async function warnOfCopiedIncludes(
-  { client, home, definition }: Subject,
+  { client, home, definition }: DefinitionSubject,
   { include }: Definition,
 ): Promise<readonly string[]> {
   if (definition === undefined || definition.include.join() === include.join()) return [];
   const notes: string[] = [];
   for (const removed of definition.include.filter((each) => !include.includes(each))) {
-    const copied = (await unless(["access_denied"], readIncludes(client, removed))) ?? [];
+    const copied = (await ignoreErrorCodes(["access_denied"], readIncludes(client, removed))) ?? [];
     for (const left of copied.filter((each) => include.includes(each))) {
       const remedy = quotedCommand("env update", home, { removeInclude: left });
       notes.push(
@@ -242,7 +251,7 @@ async function warnOfCopiedIncludes(
       );
     }
   }
-  const includers = await foldersWith(client, { source: home });
+  const includers = await findEnvironmentFolders(client, { source: home });
   if (includers.length === 0) return notes;
   return [
     ...notes,

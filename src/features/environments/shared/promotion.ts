@@ -14,10 +14,13 @@ import { isSetting, type Variable } from "./variables.ts";
 const maxShownLength = 80;
 
 /**
- * Returns what `changesFor` should store in the destination, or why the variable cannot be
+ * Returns what `planVariableChanges` should store in the destination, or why the variable cannot be
  * promoted. `from` is the folder of the environment that has the variable now.
  */
-export function promoted(variable: Variable, from: string): Wanted | { readonly reason: string } {
+export function preparePromotion(
+  variable: Variable,
+  from: string,
+): Wanted | { readonly reason: string } {
   const { value, secret, prefix, key } = variable;
   if (value === undefined) return { reason: "its value cannot be read" };
   if (secret.isRotated === true) {

@@ -16,7 +16,7 @@ export type Change = NonNullable<
 >[number];
 
 /** Holds the loaded state of the folder `home`, whose definition is about to change. */
-export interface Subject {
+export interface DefinitionSubject {
   readonly client: EnvironmentClient;
   readonly home: string;
   readonly definition: Definition | undefined;
@@ -26,7 +26,7 @@ export interface Subject {
 }
 
 /** Returns the result of a call, or undefined if the call fails with one of the error codes. */
-export function unless<Result>(
+export function ignoreErrorCodes<Result>(
   codes: readonly unknown[],
   call: Promise<Result>,
 ): Promise<Result | undefined> {
@@ -46,7 +46,7 @@ interface DefinitionFilter {
 }
 
 /** Returns the matching definitions that the caller may describe, by folder. */
-export async function definitionsOf(
+export async function fetchDefinitions(
   client: Pick<EnvironmentClient, "listEnvironments">,
   filter: DefinitionFilter,
 ): Promise<Map<string, Definition>> {
@@ -61,10 +61,10 @@ export async function definitionsOf(
 }
 
 /** Returns the folders of the matching environments, or none if the caller may not list them. */
-export async function foldersWith(
+export async function findEnvironmentFolders(
   client: EnvironmentClient,
   filter: DefinitionFilter,
 ): Promise<string[]> {
-  const definitions = await unless(["access_denied"], definitionsOf(client, filter));
+  const definitions = await ignoreErrorCodes(["access_denied"], fetchDefinitions(client, filter));
   return definitions === undefined ? [] : [...definitions.keys()];
 }

@@ -6,10 +6,10 @@
 import { nameOf, ResolveError, type Reference } from "../../../contract/references.ts";
 import { isPinned } from "./binding.ts";
 import type { Need } from "./evaluator.ts";
-import { forecastOf, rendererOf } from "./links.ts";
+import { forecastOf, createRenderer } from "./links.ts";
 import type { LoadedFolder } from "./load.ts";
 import {
-  isClosed,
+  hasUnreadVariables,
   variablesOf,
   type Content,
   type FolderSecret,
@@ -33,7 +33,8 @@ export interface Result extends Variable {
  */
 export function doubtfulFolders(folders: readonly LoadedFolder[]): readonly LoadedFolder[] {
   const lastIncomplete = folders.findLastIndex(
-    ({ prefix, secrets, isPartial }) => isPartial || secrets.some((each) => isClosed(prefix, each)),
+    ({ prefix, secrets, isPartial }) =>
+      isPartial || secrets.some((each) => hasUnreadVariables(prefix, each)),
   );
   return folders.slice(0, Math.max(lastIncomplete, 0));
 }
@@ -47,7 +48,7 @@ export function resultsOf(
   used: readonly FolderSecret[],
 ): ReadonlyMap<string, Result> {
   const unread = new Set<string>();
-  const render = rendererOf(folders, (reference) => {
+  const render = createRenderer(folders, (reference) => {
     const name = reference.secretId;
     const secret = isPinned(reference) ? undefined : used.find((each) => each.name === name);
     if (secret?.value === undefined) unread.add(nameOf(reference));

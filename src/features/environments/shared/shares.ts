@@ -7,17 +7,17 @@
 // 2. `planShares` checks whether this user can share it, and changes nothing.
 // 3. `withShares` makes the share, and then saves the definition. In that order, no reader is
 //    denied in between. If saving fails, the share is rolled back.
-// 4. When a later change removes the include, `obsoleteShares` finds the share, so that the user
-//    can end it.
+// 4. When a later change removes the include, `findObsoleteShares` finds the share, so that the
+//    user can end it.
 import type { GrantDescription, OperationMethods } from "../../../generated/public-contract.ts";
 import { assert } from "../../../base/assert.ts";
 import { commandLine } from "../../../contract/commands/remedy.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 import { folderOfReaders, sharedFolderOf, shareHolder } from "../../../base/share-holders.ts";
 import {
-  definitionsOf,
-  foldersWith,
-  unless,
+  fetchDefinitions,
+  findEnvironmentFolders,
+  ignoreErrorCodes,
   type Change,
   type EnvironmentClient,
 } from "./read-definitions.ts";
@@ -79,7 +79,7 @@ export async function sharesNeededBy(
   readonly isSupported: boolean;
 }> {
   const request = { changes, dryRun: true, sourcesOf: environment };
-  const response = await unless(["upgrade_under_way"], client.changeSecrets(request));
+  const response = await ignoreErrorCodes(["upgrade_under_way"], client.changeSecrets(request));
   const sources = response?.sources;
   if (sources === undefined) return { missing: [], unused: [], isSupported: false };
   const folder = sharedFolderOf(environment);
@@ -105,7 +105,7 @@ export async function planShares(client: Client, shares: readonly Share[]): Prom
 
 async function planShare(client: Client, share: Share): Promise<PossibleShare | RejectedShare> {
   const { folder, source } = share;
-  const inner = await environmentInside(client, source, folder);
+  const inner = await findNestedEnvironment(client, source, folder);
   if (inner !== undefined) {
     return rejectShare(
       share,
@@ -133,12 +133,14 @@ function referToManager(share: Share): string {
  * `shared/` takes no values from the environment `shared/eu/`, but a grant on `shared/` opens it.
  * Environments in the folder `granted` do not count, because the readers already have that folder.
  */
-export async function environmentInside(
+export async function findNestedEnvironment(
   client: EnvironmentClient,
   source: string,
   granted: string,
 ): Promise<string | undefined> {
-  const folders = source.endsWith("/") ? await foldersWith(client, { prefix: source }) : [];
+  const folders = source.endsWith("/")
+    ? await findEnvironmentFolders(client, { prefix: source })
+    : [];
   return folders.find((each) => each !== source && !each.startsWith(granted));
 }
 
@@ -206,7 +208,7 @@ async function rollBack(
   const { holder, prefix } = requestFor(share);
   const existedBefore = earlier.some(({ level, expiresDate }) => level === "read" && !expiresDate);
   if (existedBefore) return;
-  await unless(["grant_not_found"], client.deleteGrant({ holder, prefix }));
+  await ignoreErrorCodes(["grant_not_found"], client.deleteGrant({ holder, prefix }));
   for (const { level, expiresDate } of earlier) {
     const durationSeconds = expiresDate && secondsUntil(expiresDate);
     await client.putGrant({ holder, prefix, level, durationSeconds });
@@ -230,7 +232,7 @@ async function listShares(
       shares.push(...grants.flatMap((grant) => parseShare(grant) ?? []));
     }
   };
-  await unless(["access_denied"], readPages());
+  await ignoreErrorCodes(["access_denied"], readPages());
   return shares;
 }
 
@@ -254,7 +256,7 @@ function parseShare({
  *
  * The share that all previews have in common is returned only if the caller may end it.
  */
-export async function obsoleteShares(
+export async function findObsoleteShares(
   client: Client,
   environment: string,
   before: Definition,
@@ -265,7 +267,10 @@ export async function obsoleteShares(
   for (const folder of new Set([environment, sharedFolderOf(environment)])) {
     const ofFolder = shares.filter((each) => each.folder === folder);
     if (ofFolder.length === 0) continue;
-    const inside = await unless(["access_denied"], definitionsOf(client, { prefix: folder }));
+    const inside = await ignoreErrorCodes(
+      ["access_denied"],
+      fetchDefinitions(client, { prefix: folder }),
+    );
     const others = [...(inside ?? [])].flatMap(([name, each]) =>
       name === environment ? [] : each,
     );
@@ -289,7 +294,7 @@ export async function obsoleteShares(
 async function listSources(client: Client, definitions: readonly Definition[]): Promise<string[]> {
   const sources = definitions.flatMap(({ uses }) => uses);
   for (const prefix of new Set(definitions.flatMap(({ include }) => include))) {
-    const found = await unless(["access_denied"], definitionsOf(client, { prefix }));
+    const found = await ignoreErrorCodes(["access_denied"], fetchDefinitions(client, { prefix }));
     sources.push(prefix, ...(found?.get(prefix)?.uses ?? []));
   }
   return sources;
@@ -308,7 +313,10 @@ export async function endShare(
  * so it can be older than the environment. It may open another source to the environment's readers,
  * or open the environment to the readers of another folder.
  */
-export async function sharesAround(client: Client, environment: string): Promise<string[]> {
+export async function describeExistingShares(
+  client: Client,
+  environment: string,
+): Promise<string[]> {
   const shares = await listShares(client, { readersOf: "*" });
   return shares.flatMap((share) => {
     const { folder, source, level } = share;

@@ -14,10 +14,10 @@ import {
   hasVariables,
   isNamedByValue,
   maxSecretsInFolder,
-  sourcesIn,
+  originsIn,
   type Content,
   type FolderSecret,
-  type Source,
+  type VariableOrigin,
 } from "./variables.ts";
 
 export interface Write {
@@ -38,7 +38,7 @@ export function planWriteLike(
   folder: PlannedFolder,
   name: string,
   value: Content,
-  model: Source,
+  model: VariableOrigin,
 ): Write | undefined {
   if (model.isOwn) return undefined;
   const { prefix } = folder;
@@ -58,7 +58,7 @@ export function planWriteLike(
   // A new value can change which variables a secret sets. For example, `api-key` would no longer
   // set API_KEY if its value became a JSON object.
   const variableNames = (held: Content): string[] =>
-    sourcesIn(prefix, { name: secret.name, value: held }).map((each) => each.name);
+    originsIn(prefix, { name: secret.name, value: held }).map((each) => each.name);
   const namesBefore = hasVariables(secret) ? variableNames(stored) : [];
   const namesAfter = variableNames(content);
   const setsAllNames = [name, ...namesBefore].every((each) => namesAfter.includes(each));
@@ -73,7 +73,7 @@ export function planNamedWrite(
 ): Write | string {
   const { prefix } = folder;
   const secret = folder.get(prefix + name);
-  const holdsThisVariable = sourcesIn(prefix, secret).some(({ isOwn }) => isOwn);
+  const holdsThisVariable = originsIn(prefix, secret).some(({ isOwn }) => isOwn);
   if (isRotatedOrLeased(secret) || (hasVariables(secret) && !holdsThisVariable)) {
     return `the secret ${secret.name} holds something else`;
   }

@@ -55,7 +55,7 @@ export interface Folder {
 /**
  * Describes one origin of the variable `name`: a secret in the folder `prefix`, or one of its keys.
  */
-export interface Source {
+export interface VariableOrigin {
   readonly name: string;
   readonly prefix: string;
   readonly secret: FolderSecret;
@@ -70,11 +70,11 @@ export interface Source {
 }
 
 /** Describes a variable by the origin that wins, and lists the origins that lose. */
-export interface Variable extends Source {
+export interface Variable extends VariableOrigin {
   /** These are the variable's other origins, from the highest precedence to the lowest. */
-  readonly covered: readonly Source[];
+  readonly covered: readonly VariableOrigin[];
   /** These covered origins tie with this one. A variable that has a rival does not resolve. */
-  readonly rivals: readonly Source[];
+  readonly rivals: readonly VariableOrigin[];
 }
 
 /**
@@ -100,7 +100,7 @@ export function variablesOf(folders: readonly Folder[]): ReadonlyMap<string, Var
   const variables = new Map<string, Variable>();
   const home = lastFolder(folders);
   for (const { prefix, secrets } of folders) {
-    const origins = secrets.filter(hasVariables).flatMap((secret) => sourcesIn(prefix, secret));
+    const origins = secrets.filter(hasVariables).flatMap((secret) => originsIn(prefix, secret));
     // The last origin wins, so a secret that has its variable's exact name must come last.
     origins.sort((one, other) => Number(one.isOwn) - Number(other.isOwn));
     for (const origin of origins) {
@@ -121,7 +121,7 @@ export function variablesOf(folders: readonly Folder[]): ReadonlyMap<string, Var
  * Rewrites a value so that its references mean the same in the folder `home`. Without a definition,
  * `./HOST` in `shared/URL` means `shared/HOST`, so it is replaced with that full name.
  */
-function valueSeenFrom(home: string, { secret, value }: Source): Content | undefined {
+function valueSeenFrom(home: string, { secret, value }: VariableOrigin): Content | undefined {
   const folder = folderOf(secret.name);
   if (typeof value !== "string" || folder === home) return value;
   return withAbsoluteReferences(value, folder);
@@ -152,7 +152,7 @@ export function isNamedByValue(prefix: string, { name }: Pick<FolderSecret, "nam
 }
 
 /** Returns whether the names of the secret's variables are unknown because it has not been read. */
-export function isClosed(prefix: string, secret: FolderSecret): boolean {
+export function hasUnreadVariables(prefix: string, secret: FolderSecret): boolean {
   return hasVariables(secret) && secret.value === undefined && isNamedByValue(prefix, secret);
 }
 
@@ -160,11 +160,11 @@ export function isClosed(prefix: string, secret: FolderSecret): boolean {
  * Returns an origin for each variable that a secret of the folder `prefix` sets. The list is empty
  * if the names depend on a value that has not been read.
  */
-export function sourcesIn(
+export function originsIn(
   prefix: string,
   secret: FolderSecret,
   naming: Naming = "environment",
-): Source[] {
+): VariableOrigin[] {
   const { name: secretName, value } = secret;
   const word = nameWithin(secretName, prefix, naming);
   if (naming === "environment") {
@@ -212,7 +212,7 @@ function hasCapital(word: string): boolean {
 }
 
 /** Formats an origin as a reference, such as `shop/dev/PORT` or `shop/dev/db#password`. */
-export function originOf({ secret, key }: Source): string {
+export function formatOrigin({ secret, key }: VariableOrigin): string {
   return key === undefined ? secret.name : `${secret.name}#${key}`;
 }
 
@@ -220,7 +220,7 @@ export function originOf({ secret, key }: Source): string {
  * Returns whether a variable is a setting, and so not sensitive. The mark `auto` can only be
  * checked against a value, so an unread secret with that mark is assumed to be a setting.
  */
-export function isSetting({ secret, key, value }: Source): boolean {
+export function isSetting({ secret, key, value }: VariableOrigin): boolean {
   if (secret.value === undefined && secret.mark === autoMark) return true;
   const text = typeof value === "string" ? value : undefined;
   const classify = sensitivityOf(markFor(secret));

@@ -4,7 +4,7 @@
 // An evaluation never calls the server. If DB_URL refers to `billing/KEY`, which the client has not
 // read, then DB_URL gets a placeholder for that part, and `billing/KEY` is listed as unknown.
 import type { SecretChange } from "../../../generated/public-contract.ts";
-import { rendererOf } from "./links.ts";
+import { createRenderer } from "./links.ts";
 import { variablesOf, type Folder, type FolderSecret } from "./variables.ts";
 import { ResolveError, type Reference } from "../../../contract/references.ts";
 
@@ -33,7 +33,7 @@ export class Evaluation {
   readonly values = new Map<string, string>();
   /** The variables that do not resolve, and the secrets that were needed but had not been read. */
   readonly unknown = new Set<string>();
-  readonly #newRenderer: () => ReturnType<typeof rendererOf>;
+  readonly #newRenderer: () => ReturnType<typeof createRenderer>;
 
   /** If two of `changes` write the same secret, the later one wins. */
   constructor({ folders, used }: Sources, changes: readonly SecretChange[] = []) {
@@ -48,7 +48,7 @@ export class Evaluation {
       return { name, value: key ? JSON.stringify({ [key]: unknownText }) : unknownText };
     };
     this.variables = variablesOf(foldersAfter);
-    this.#newRenderer = () => rendererOf(foldersAfter, lookUp);
+    this.#newRenderer = () => createRenderer(foldersAfter, lookUp);
     const render = this.#newRenderer();
     for (const [name, { secret, key }] of this.variables) {
       const value = render({ secretId: secret.name, key });

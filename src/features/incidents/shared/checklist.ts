@@ -159,7 +159,7 @@ export interface RowGroup {
 }
 
 /** Groups the rows by state and environment. */
-export function groupsOf(rows: readonly ChecklistRow[]): readonly RowGroup[] {
+export function groupRows(rows: readonly ChecklistRow[]): readonly RowGroup[] {
   const groups = groupBy(
     rows,
     (row) => `${rowStates[row.State]}: ${row.Environment || "no folder"}`,
@@ -168,7 +168,10 @@ export function groupsOf(rows: readonly ChecklistRow[]): readonly RowGroup[] {
 }
 
 /** Returns a summary such as "3 open, 2 retired by Holdfast, 11 accepted by user/erika." */
-export function tallyOf({ rows, totals, acceptedBy }: Checklist, gaps: readonly string[]): string {
+export function formatTally(
+  { rows, totals, acceptedBy }: Checklist,
+  gaps: readonly string[],
+): string {
   const count = (state: RowState): number =>
     totals?.get(state) ?? rows.filter(({ State }) => State === state).length;
   const by = acceptedBy === undefined ? "" : ` by ${acceptedBy}`;
@@ -192,12 +195,12 @@ function formatRow({ Name, Why, Lines }: ChecklistRow): readonly string[] {
  * Formats the checklist as a file of acceptances. The file accepts the chosen rows and the gaps
  * that are already accepted. All other rows appear as comments.
  */
-export function listOf(
+export function formatAcceptanceFile(
   { rows, acceptedGaps }: Checklist,
   isChosen: (row: ChecklistRow) => boolean,
 ): readonly string[] {
   const file: string[] = [];
-  for (const group of groupsOf(rows)) {
+  for (const group of groupRows(rows)) {
     file.push("", `# ${group.title}`);
     for (const row of group.rows) {
       const isAccepted = row.Lines.length > 0 && isChosen(row);

@@ -2,8 +2,7 @@
 //
 // The audit log shows what was created, and a look-up shows whether it still exists. If the look-up
 // fails, the thing remains on the list, so that a missing permission never hides it. Each row has
-// the
-// command that removes the thing, if there is such a command.
+// the command that removes the thing, if there is such a command.
 import type { LeftRotation } from "../../../generated/public-contract.ts";
 import { proposalSightings, valueReads, valueWrites } from "../../../contract/audit-activity.ts";
 import { codeOf, nearestRegion, type Inquiry, type RegionActivity, type Row } from "./inquiry.ts";

@@ -18,7 +18,9 @@ export interface Credential<Each> {
 }
 
 /** Returns the groups in the order in which their first secrets appear in `holders`. */
-export function byCredential<Each extends Holder>(holders: readonly Each[]): Credential<Each>[] {
+export function groupByCredential<Each extends Holder>(
+  holders: readonly Each[],
+): Credential<Each>[] {
   const holdersByDigest = new Map<string, Map<number, Each>>();
   for (const [index, holder] of holders.entries()) {
     // A secret without parts gets a unique placeholder for a digest, and so a group of its own.
@@ -51,7 +53,7 @@ export function partDigest({ digest = "" }: ValuePart): string {
 }
 
 /** Names each field of a secret that holds one of the digests, such as `shop/prod/db#password`. */
-export function placesIn(
+export function nameMatchingFields(
   name: string,
   parts: readonly ValuePart[],
   digests: readonly string[],

@@ -3,7 +3,7 @@
 // a password that three secrets hold is one row there.
 import { exposedStates } from "../../../contract/audit-activity.ts";
 import { isoTime } from "./coverage.ts";
-import { placesIn, type Credential } from "./credentials.ts";
+import { nameMatchingFields, type Credential } from "./credentials.ts";
 import type { Row } from "./inquiry.ts";
 import type { Exposure, KnownValues } from "./known-values.ts";
 import type { LeasedLoginRow } from "./revoke-leaver.ts";
@@ -33,7 +33,9 @@ export function formatCredential(
   const sources = digests.flatMap((digest) => known.sources.get(digest) ?? []);
   // A value that could not be compared has no digest, so the row uses the secret's own sighting.
   const sightings = (sources.length > 0 ? sources : holders).map(({ seen }) => seen);
-  const seenFields = sources.flatMap(({ seen, part }) => placesIn(seen.name, [part], digests));
+  const seenFields = sources.flatMap(({ seen, part }) =>
+    nameMatchingFields(seen.name, [part], digests),
+  );
   return {
     Seen: distinct(seenFields.length > 0 ? seenFields : sightings.map(({ name }) => name)),
     How: distinct(sightings.map(({ how }) => how)),
@@ -54,7 +56,7 @@ function listLocations({ digests, holders }: Credential<Exposure>): string[] {
     const isInCurrentValue = ["current", "partial", "copy"].includes(state);
     if (!isInCurrentValue) notes.push(exposedStates[state]);
     const suffix = notes.length > 0 ? ` (${notes.join("; ")})` : "";
-    return placesIn(name, parts, digests).map((place) => place + suffix);
+    return nameMatchingFields(name, parts, digests).map((place) => place + suffix);
   });
 }
 

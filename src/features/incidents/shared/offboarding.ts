@@ -19,7 +19,7 @@ import {
   type Report,
   type Row,
 } from "./inquiry.ts";
-import { byCredential, formatNames } from "./credentials.ts";
+import { groupByCredential, formatNames } from "./credentials.ts";
 import {
   findKnownValues,
   type Exposure,
@@ -91,7 +91,7 @@ export async function offboard(
   const logins = [...found.logins.values()];
   const credentials = [
     ...logins.map(formatLeasedLogin),
-    ...byCredential(exposures).map((each) => formatCredential(each, known)),
+    ...groupByCredential(exposures).map((each) => formatCredential(each, known)),
   ];
   const revoked = [...found.revoked.values()];
   const remaining = leftBehind.filter(

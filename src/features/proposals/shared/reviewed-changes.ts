@@ -4,7 +4,7 @@ import { jsonFields, repeatedKeys } from "../../../base/json-object.ts";
 import type { ReviewedChange } from "../../../generated/public-contract.ts";
 import { definitionName } from "../../../contract/environment-definition.ts";
 import { markFor } from "../../../contract/value-marks.ts";
-import { sourcesIn, type Content } from "../../environments/shared/variables.ts";
+import { originsIn, type Content } from "../../environments/shared/variables.ts";
 
 export interface ReviewedRow {
   /** The variable. For a secret that is shown whole, its name inside the folder. */
@@ -68,7 +68,7 @@ interface Part {
 /** By variable and key, because two keys may stand for one variable. */
 function partsOf(folder: string, name: string, content: Content | undefined): Map<string, Part> {
   const fields = typeof content === "string" ? jsonFields(content) : undefined;
-  const sources = content === undefined ? [] : sourcesIn(folder, { name, value: content });
+  const sources = content === undefined ? [] : originsIn(folder, { name, value: content });
   return new Map(
     sources.map(({ name: variable, key, value, isOwn }) => {
       const [origin, stored] =

@@ -30,7 +30,7 @@ import { activeRegion } from "../../../core/services/regions/new-secrets.ts";
 import { pinnedBatch, planAll } from "../../../core/services/secrets/batch-change.ts";
 import type { Change } from "../../../core/services/secrets/batch-steps.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
-import { effectOf, checkBatch } from "../../environments/api.ts";
+import { computeEffect, checkBatch } from "../../environments/api.ts";
 import { invalidChange } from "../../proposals/api.ts";
 import type { AdoptionPlan, ListedOrphan, ValueOrphan } from "../adoption-plan.ts";
 import { planAdoption } from "../lost-state.ts";
@@ -71,7 +71,7 @@ export function adoptFolders(
       // As with a proposal, the caller did not write these values. If the effect quotes from one,
       // the audit log must record that the caller has read it.
       const options = { lists: [], author: "proposer" } as const;
-      return { ...report, effect: await effectOf(call, secrets, options) };
+      return { ...report, effect: await computeEffect(call, secrets, options) };
     }
     await checkBatch(call, secrets, []);
     await recordExposed(call, values.planExposureRecords(secrets));

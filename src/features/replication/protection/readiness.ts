@@ -44,7 +44,7 @@ import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
 import type { ProducedKind } from "../../../contract/secret-kinds.ts";
 import { producedKindOf } from "../../../core/secrets/owning-service.ts";
-import { featureOf } from "../../../contract/environment-definition.ts";
+import { featureNeededToParse } from "../../../contract/environment-definition.ts";
 import { since } from "../../../contract/feature-levels.ts";
 import { EnvironmentSources } from "./environment-sources.ts";
 
@@ -271,7 +271,7 @@ class Survey {
       if (featureLevel < kind.since) this.findings.add("release_too_old", `${kind.title} ${name}`);
     }
     for (const folder of this.sources.environments) {
-      if (featureLevel >= since[featureOf([folder])]) continue;
+      if (featureLevel >= since[featureNeededToParse([folder])]) continue;
       this.findings.add("release_too_old", `environment ${folder}`);
     }
     for (const region of linked.length > 0 ? this.#holders : []) {

@@ -28,7 +28,7 @@ import { activeRegion } from "../../../core/services/regions/new-secrets.ts";
 import { incomingDocument, type Receiver } from "./take-document.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { PlannedRecords } from "../../../core/services/change-records.ts";
-import { definitionsReached } from "../../environments/api.ts";
+import { findReachedDefinitions } from "../../environments/api.ts";
 
 /** A failover takes over all secrets of a folder, so the first few show whether there was one. */
 const maxExamined = 20;
@@ -44,7 +44,7 @@ const maxExamined = 20;
 export type LostCreation = "defer" | "orphan" | "exempt";
 
 /** Decides how to treat a received secret. Returns undefined if it is to be received as usual. */
-export async function lostCreation(
+export async function judgeLostCreation(
   { view, region, from }: Pick<Receiver, "region" | "from"> & { readonly view: QueryView },
   { name, document }: Fields<"ParcelItem">,
 ): Promise<LostCreation | undefined> {
@@ -59,7 +59,7 @@ export async function lostCreation(
   // An environment's definition shows how the environment left the sender. If the definition was
   // lost too, the sender lists the environment's folders and sources, and their secrets show it.
   // If this region has none of those secrets, no update was lost, and the environment may arrive.
-  const definitions = await definitionsReached(view, [secret.name]);
+  const definitions = await findReachedDefinitions(view, [secret.name]);
   const wasTaken = (each: SecretRecord): boolean => wasTakenByFailover(from, each, document);
   const parts = document.lostEnvironmentParts ?? [];
   const isLost = definitions.some(wasTaken) || (await hasSecretIn(view, parts, wasTaken));

@@ -43,7 +43,7 @@ import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import type { PurgedRecord } from "../../../core/secrets/history-entry.ts";
 import { unknownPurged } from "../purged-records.ts";
 import { receiveRestrictions } from "./receive-restrictions.ts";
-import { lostCreation } from "./lost-creations.ts";
+import { judgeLostCreation } from "./lost-creations.ts";
 
 type Service = Omit<RegionServiceDeps, "onContact">;
 /** `fetched`: this region asked for it, so it may have any primary's documents. */
@@ -182,7 +182,7 @@ async function receivedFrom(
     for (const item of message.items) {
       if (slices.isOver()) await slices.rest();
       const isDeleted = await predatesDeletion(group.view, item);
-      const found = { isDeleted, lostCreation: await lostCreation(context, item) };
+      const found = { isDeleted, lostCreation: await judgeLostCreation(context, item) };
       received.push(receiveItem({ ...context, ...found, keyring: requireKeyring(keys) }, item));
     }
     const idle = message.items.filter(({ removed }, at) => removed && !received[at]?.placed);

@@ -21,7 +21,7 @@ import { isOfForgottenTime } from "../forgotten-times.ts";
 import { isExempt } from "../orphans.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";
 import { LostDefinitions } from "../lost-definitions.ts";
-import { definitionsReached } from "../../environments/api.ts";
+import { findReachedDefinitions } from "../../environments/api.ts";
 
 /** Returns undefined if there is nothing to change. */
 type Repeat = (secret: SecretRecord, lost: LostRestriction) => PlacementChange | undefined;
@@ -48,7 +48,7 @@ export async function repeatOf(
   all: readonly LostRestriction[],
 ): Promise<Repeat> {
   const needed = new Set([
-    ...(await neededByEnvironments(view, all, (name) => definitionsReached(view, [name]))),
+    ...(await neededByEnvironments(view, all, (name) => findReachedDefinitions(view, [name]))),
     ...(await neededByLostEnvironments(view, all)),
   ]);
   const hasTags = all.some(({ tags }) => tags.length > 0);

@@ -10,7 +10,7 @@ import type { ResponseOf } from "../../../contract/operations.ts";
 import type { RegionCopy } from "../../../core/secrets/placement.ts";
 import { failedReplicas, maxNamedFailures } from "./failed-replicas.ts";
 import { definedFolder } from "../../../contract/environment-definition.ts";
-import { definitionsReached } from "../../environments/api.ts";
+import { findReachedDefinitions } from "../../environments/api.ts";
 
 /** The most pending secrets that `backlogFor` returns. */
 const maxListed = 1_000;
@@ -33,7 +33,9 @@ export async function hasUnsentSecret(view: QueryView, to: string): Promise<bool
 }
 
 async function mayBelongToEnvironment(view: QueryView, name: string): Promise<boolean> {
-  return definedFolder(name) !== undefined || (await definitionsReached(view, [name])).length > 0;
+  return (
+    definedFolder(name) !== undefined || (await findReachedDefinitions(view, [name])).length > 0
+  );
 }
 
 /**

@@ -32,7 +32,7 @@ import { markTo } from "../../../core/storage/codecs/placement-row.ts";
 import { encodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isFromBackup, touchedAt } from "../deleted-secrets.ts";
 import { without } from "../../../base/objects.ts";
-import { featureOf } from "../../../contract/environment-definition.ts";
+import { featureNeededToParse } from "../../../contract/environment-definition.ts";
 import { folderOf } from "../../../contract/references.ts";
 import { since } from "../../../contract/feature-levels.ts";
 import { isDefinition } from "../../../core/secrets/commands/accept-definition.ts";
@@ -152,7 +152,8 @@ function ifLost(view: StateView, secret: SecretRecord): Fields<"RegionDocument">
 export function isTooNewFor(secret: SecretRecord, featureLevel = 0): boolean {
   if (!isDefinition(secret)) return false;
   return (
-    featureLevel < since[featureOf([folderOf(secret.name), ...(secret.definition?.sources ?? [])])]
+    featureLevel <
+    since[featureNeededToParse([folderOf(secret.name), ...(secret.definition?.sources ?? [])])]
   );
 }
 

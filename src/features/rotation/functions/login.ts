@@ -6,7 +6,7 @@ import { readFailure } from "../../../base/text-file.ts";
 import { misconfigured } from "./rotation-function.ts";
 import { jsonIfAny } from "../../../base/json-object.ts";
 import { reservedUserReason } from "../../../contract/secret-kinds.ts";
-import { splitEntry } from "../../environments/api.ts";
+import { splitAlias } from "../../environments/api.ts";
 
 /** Connection settings. Invariant: no string has a NUL, which would truncate it in the protocol. */
 export interface Login {
@@ -96,7 +96,7 @@ function addressesAt(members: SecretMembers, key: string): readonly Address[] {
   const value = members[key] ?? [];
   if (Array.isArray(value)) {
     return value
-      .map(splitEntry)
+      .map(splitAlias)
       .map(({ address, ...rest }) => ({ ...addressFrom(address), ...rest }));
   }
   throw misconfigured(`The secret's ${key} must be a list such as ["10.0.0.2:6379"].`);

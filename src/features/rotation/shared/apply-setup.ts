@@ -13,7 +13,7 @@ import type {
   RotationFinding,
   SecretChange,
 } from "../../../generated/public-contract.ts";
-import { unless } from "../../environments/shared/read-definitions.ts";
+import { ignoreErrorCodes } from "../../environments/shared/read-definitions.ts";
 import type { RotationPlan } from "./rotation-setup.ts";
 
 export interface SetupCalls {
@@ -52,7 +52,7 @@ export async function checkPlan(
 export async function setUp(plan: RotationPlan, calls: SetupCalls): Promise<SetupResult> {
   const checked = await checkWithFallback(plan, calls, { readOnly: false });
   if (checked?.result.outcome === "passed") {
-    const changes = [...checked.ofLogin, ...plan.ofVariables];
+    const changes = [...checked.loginChanges, ...plan.variableChanges];
     if (changes.length > 0) await calls.change(changes);
   }
   const result = checked?.result ?? (await applyOnOlderServer(plan, calls));
@@ -78,7 +78,7 @@ const addressesUntried =
 interface CheckedLogin {
   readonly result: SetupResult;
   /** The change to the login's secret that was checked. The set-up must write exactly this one. */
-  readonly ofLogin: readonly SecretChange[];
+  readonly loginChanges: readonly SecretChange[];
 }
 
 /**
@@ -93,18 +93,18 @@ async function checkWithFallback(
   calls: Pick<SetupCalls, "check">,
   mode: { readonly readOnly: boolean },
 ): Promise<CheckedLogin | undefined> {
-  const { ofLogin, withoutAddresses } = plan;
+  const { loginChanges, withoutAddresses } = plan;
   const first = await checkUnsaved(plan, calls, mode);
   if (first === undefined) return undefined;
-  if (first.outcome !== "failed" || !withoutAddresses) return { result: first, ofLogin };
-  const second = await checkUnsaved({ ...plan, ofLogin: withoutAddresses }, calls, mode);
-  if (second === undefined || second.outcome === "failed") return { result: first, ofLogin };
+  if (first.outcome !== "failed" || !withoutAddresses) return { result: first, loginChanges };
+  const second = await checkUnsaved({ ...plan, loginChanges: withoutAddresses }, calls, mode);
+  if (second === undefined || second.outcome === "failed") return { result: first, loginChanges };
   const warnings = first.findings
     .filter(isFatal)
     .map(({ sentence }) => ({ verdict: "untried", sentence: `${sentence} ${addressesUntried}` }));
   return {
     result: { ...second, findings: [...second.findings, ...warnings] },
-    ofLogin: withoutAddresses,
+    loginChanges: withoutAddresses,
   };
 }
 
@@ -114,12 +114,12 @@ async function checkUnsaved(
   calls: Pick<SetupCalls, "check">,
   { readOnly }: { readonly readOnly: boolean },
 ): Promise<SetupResult | undefined> {
-  const { versions, kmsKeyId, tags } = plan.ofLogin[0] ?? {};
+  const { versions, kmsKeyId, tags } = plan.loginChanges[0] ?? {};
   const setup = { secretString: versions?.[0]?.secretString, kmsKeyId, tags, readOnly };
   // An older server ignores `setup` and looks for a stored login, which may not exist. `copiesOnly`
   // asks that server not to contact the database. On a newer server, `setup` overrides it.
   const request = { ...checkRequest(plan), setup, copiesOnly: true };
-  const response = await unless(["secret_not_found"], calls.check(request));
+  const response = await ignoreErrorCodes(["secret_not_found"], calls.check(request));
   return response?.isForSetup === true ? judgeFindings(plan, response.findings) : undefined;
 }
 
@@ -159,8 +159,8 @@ function markCopyAsRisk(plan: RotationPlan, finding: RotationFinding): RotationF
 
 /** Writes the login, checks it, and then writes the variables. A failure reverts the login. */
 async function applyOnOlderServer(plan: RotationPlan, calls: SetupCalls): Promise<SetupResult> {
-  const { ofLogin, ofVariables } = plan;
-  if (ofLogin.length > 0) await calls.change(ofLogin);
+  const { loginChanges, variableChanges } = plan;
+  if (loginChanges.length > 0) await calls.change(loginChanges);
   const { findings } = await calls.check(checkRequest(plan)).catch(async (error: unknown) => {
     await revertLogin(plan, calls);
     throw error;
@@ -168,9 +168,9 @@ async function applyOnOlderServer(plan: RotationPlan, calls: SetupCalls): Promis
   const result = judgeFindings(plan, findings);
   if (result.outcome !== "passed") {
     await revertLogin(plan, calls);
-  } else if (ofVariables[0] !== undefined) {
-    const { name, expectedVersionId } = ofVariables[0];
-    await calls.change(ofVariables).catch(async (error: unknown) => {
+  } else if (variableChanges[0] !== undefined) {
+    const { name, expectedVersionId } = variableChanges[0];
+    await calls.change(variableChanges).catch(async (error: unknown) => {
       // The write may have succeeded although its response was lost, and then the variables need
       // the login. So revert the login only if the first variable still has its old version.
       const stillUnconverted: SecretChange = { name, action: "update", expectedVersionId };
@@ -183,11 +183,11 @@ async function applyOnOlderServer(plan: RotationPlan, calls: SetupCalls): Promis
 
 /** Reverts the write to the login's secret, in a batch that applies only if `conditions` hold. */
 async function revertLogin(
-  { ofLogin, undo }: RotationPlan,
+  { loginChanges, undo }: RotationPlan,
   calls: SetupCalls,
   conditions: readonly SecretChange[] = [],
 ): Promise<void> {
-  if (ofLogin.length === 0) return;
+  if (loginChanges.length === 0) return;
   // A policy may forbid deletion without recovery, so a second attempt uses an ordinary deletion.
   const recoverable = { ...undo, forceDeleteWithoutRecovery: undefined };
   await calls.change([...conditions, undo]).catch(() => calls.change([...conditions, recoverable]));

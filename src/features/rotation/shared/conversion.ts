@@ -9,7 +9,7 @@
 //
 // Whatever cannot be converted stays as it is. proof.ts then decides whether the result is safe.
 import { assert } from "../../../base/assert.ts";
-import { changesFor, type Plan, type Wanted } from "../../environments/shared/changes.ts";
+import { planVariableChanges, type Plan, type Wanted } from "../../environments/shared/changes.ts";
 import type { Variable } from "../../environments/shared/variables.ts";
 import { folderOf, inFolder, templatePieces, textFilters } from "../../../contract/references.ts";
 import {
@@ -53,7 +53,9 @@ export function planConversion(
     .filter(({ variable }) => isConvertible(before.variables.get(variable)?.secret.name));
   const created: [string, Wanted][] = login.existing ? [] : [[loginName, { value: login.text }]];
   const planWrites = ({ wanted }: RewrittenVariables): Plan =>
-    changesFor(sources.folders, new Map([...created, ...wanted]), { marksSettings: false });
+    planVariableChanges(sources.folders, new Map([...created, ...wanted]), {
+      marksSettings: false,
+    });
 
   // The first pass keeps every existing reference, and then simulates a rotation.
   const firstPass = planWrites(rewriteVariables(before, replacements, loginName, () => true));

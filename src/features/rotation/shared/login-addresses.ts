@@ -13,7 +13,7 @@ import {
   SetupRejected,
   storedAccount,
   type Account,
-  splitEntry,
+  splitAlias,
 } from "../../environments/shared/login-account.ts";
 import type { Evaluation } from "../../environments/shared/what-if.ts";
 import {
@@ -119,7 +119,7 @@ export function planAddresses(
  * because a rotation must log in at every alias, and a retired pooler would block it forever.
  */
 function aliasesStillInUse({ fields, account }: StoredLogin, logins: readonly Login[]): Endpoint[] {
-  const listed = [fields["sameServer"]].flat().map((entry) => splitEntry(entry).address);
+  const listed = [fields["sameServer"]].flat().map((entry) => splitAlias(entry).address);
   return logins
     .flatMap(({ endpoints = [] }) => endpoints)
     .filter((each) => listed.includes(formatAddress(each, account.engine)));

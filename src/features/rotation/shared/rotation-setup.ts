@@ -26,7 +26,7 @@ import { setupVersionPrefix } from "./setup-version.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { nameOf } from "../../../contract/references.ts";
 import type { Step } from "../../environments/shared/changes.ts";
-import { definitionsOf } from "../../environments/shared/read-definitions.ts";
+import { fetchDefinitions } from "../../environments/shared/read-definitions.ts";
 import { reachedAmong } from "../../environments/shared/reach.ts";
 import { planWithoutAliases } from "./login-addresses.ts";
 import {
@@ -55,9 +55,9 @@ export interface RotationPlan {
   /** What the operator should know before they agree to the plan. */
   readonly notes: readonly string[];
   /** The change that creates or updates the login's secret. The list is empty if none is needed. */
-  readonly ofLogin: readonly SecretChange[];
+  readonly loginChanges: readonly SecretChange[];
   /** The changes that make the variables refer to the login's secret. */
-  readonly ofVariables: readonly SecretChange[];
+  readonly variableChanges: readonly SecretChange[];
   /** A reference to the chosen variable. Messages suggest it as the replacement for a copy. */
   readonly reference: string;
   /** Whether the database has other addresses, such as a connection pooler's. */
@@ -66,9 +66,9 @@ export interface RotationPlan {
   readonly accepted: readonly string[];
   /** Whether the login had a rotation before this set-up. */
   readonly isRotated: boolean;
-  /** A fallback for `ofLogin` that omits `sameServer`, in case Holdfast cannot reach a pooler. */
+  /** `loginChanges` without `sameServer`, as a fallback if Holdfast cannot reach a pooler. */
   readonly withoutAddresses: readonly SecretChange[] | undefined;
-  /** The change that reverts `ofLogin`. */
+  /** The change that reverts `loginChanges`. */
   readonly undo: SecretChange;
   /**
    * The secrets whose logins the plan has already checked. The server searches for copies before
@@ -78,7 +78,7 @@ export interface RotationPlan {
 }
 
 export interface PlanCalls {
-  readonly reader: SetupClient;
+  readonly client: SetupClient;
   /**
    * The other environments in the project file that use this folder, each as a list of folders.
    * They have no definition, so the server cannot list them.
@@ -89,7 +89,7 @@ export interface PlanCalls {
 }
 
 /** Plans the rotation of the login in `variable`. Throws `SetupRejected` if it would be unsafe. */
-export async function rotationPlan(
+export async function planRotation(
   sources: Sources,
   variable: string,
   choices: RotationChoices,
@@ -106,19 +106,22 @@ export async function rotationPlan(
   const ownProof = prove(sources, setup);
   const proofs = [ownProof, ...(await proveInOtherEnvironments(folder.prefix, setup, calls))];
 
-  const ofVariables = changes.filter(({ name }) => name !== login.name).map(withSetupVersion);
-  await requireNoPolicy(calls.reader, [...passwordSecrets, ...ofVariables.map(({ name }) => name)]);
-  const ofLogin = existing
+  const variableChanges = changes.filter(({ name }) => name !== login.name).map(withSetupVersion);
+  await requireNoPolicy(calls.client, [
+    ...passwordSecrets,
+    ...variableChanges.map(({ name }) => name),
+  ]);
+  const loginChanges = existing
     ? changes.filter(({ name }) => name === login.name)
-    : [await planCreation(calls.reader, login, passwordSecrets)];
+    : [await planCreation(calls.client, login, passwordSecrets)];
   const hiddenCount =
-    changes.length > 0 ? await calls.dryRun([...ofLogin, ...ofVariables], login.name) : 0;
+    changes.length > 0 ? await calls.dryRun([...loginChanges, ...variableChanges], login.name) : 0;
 
   const isRotated = existing?.isRotated === true;
   const days = choices.days ?? (isRotated ? undefined : defaultDays);
   const notes = [
     ...(days === undefined ? [] : scheduleNotes(account, days)),
-    ...(ofVariables.length > 0 ? conversionNotes(login.name) : []),
+    ...(variableChanges.length > 0 ? conversionNotes(login.name) : []),
     ...loginNotes(login),
     ...new Set(proofs.flatMap((proof) => proof.notes)),
     ...(hiddenCount > 0 ? [hiddenEnvironmentsNote(hiddenCount)] : []),
@@ -129,9 +132,9 @@ export async function rotationPlan(
     days,
     steps: steps.filter(({ action }) => action !== "unchanged"),
     notes,
-    ofLogin,
-    ofVariables,
-    withoutAddresses: planWithoutAliases(ofLogin, existing),
+    loginChanges,
+    variableChanges,
+    withoutAddresses: planWithoutAliases(loginChanges, existing),
     hasAliases: Boolean(account.aliases?.length),
     accepted,
     isRotated,
@@ -170,14 +173,14 @@ function referenceTo({ variables }: Evaluation, name: string): string {
 async function proveInOtherEnvironments(
   ownPrefix: string,
   setup: PlannedSetup,
-  { reader: client, lists }: PlanCalls,
+  { client, lists }: PlanCalls,
 ): Promise<Proof[]> {
   const proofs: Proof[] = [];
   const noteUnchecked = (what: string): void => {
     proofs.push({ notes: [`Not checked: ${what}.`], explained: [] });
   };
   const secretNames = [setup.login.name, ...setup.changes.map(({ name }) => name)];
-  const definitions = await definitionsOf(client, {}).catch(() => undefined);
+  const definitions = await fetchDefinitions(client, {}).catch(() => undefined);
   if (definitions === undefined) noteUnchecked("other environments, which could not be listed");
   const reached = definitions === undefined ? [] : await reachedAmong(definitions, secretNames);
   const environments: EnvironmentSelector[] = [

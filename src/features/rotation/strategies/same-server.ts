@@ -32,7 +32,7 @@ import { proveSession, tryLogin } from "./log-in.ts";
  * The error message of a rotation that went back to the old password begins with this text. The
  * scheduler recognizes it, and waits for a manual retry. The message is stored, so never reword it.
  */
-export const takenBack = "The rotation was taken back";
+export const takenBackPrefix = "The rotation was taken back";
 
 /** The pauses between attempts to log in with a new password, which an alias may learn late. */
 const retryPausesMs = [1_000, 2_000, 3_000];
@@ -64,7 +64,7 @@ export function atEveryAddress(engine: DatabaseEngine, strategy: Strategy): Cred
       if (current === pending) throw unusableAliasError(problem);
       const why = `an address in sameServer does not accept the new password (${problem.message}). A pooler must take passwords from the server, as PgBouncer does with auth_query.`;
       if (await tryToRestore(call, strategy, pending, parseLogin(current))) {
-        throw new RotationError("kept", `${takenBack}, because ${why}`);
+        throw new RotationError("kept", `${takenBackPrefix}, because ${why}`);
       }
       call.warn?.(`The old password could not be restored, and ${why}`);
     },

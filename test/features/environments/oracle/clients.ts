@@ -6,7 +6,7 @@ import { HoldfastClient, optionsFromEnvironment } from "../../../../src/client/c
 import { foldersIn, secretIn } from "../../../../src/features/environments/shared/load.ts";
 import { resultsOf } from "../../../../src/features/environments/shared/results.ts";
 import {
-  originOf,
+  formatOrigin,
   type FolderSecret,
 } from "../../../../src/features/environments/shared/variables.ts";
 import type { DevNode } from "../../../cli/dev-node.ts";
@@ -127,7 +127,7 @@ async function readGrid({ grpc }: Caller, name: string): Promise<Answer> {
       if (result.problem !== undefined) return { error: "unresolved", message: result.problem };
       if (typeof result.resolved !== "string") continue;
       assert.equal((variables[variable] ??= result.resolved), result.resolved, variable);
-      origins[variable] = originOf(result);
+      origins[variable] = formatOrigin(result);
     }
   }
   return { variables, origins };

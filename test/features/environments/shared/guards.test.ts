@@ -1,20 +1,23 @@
 // What the planners that the command line and the console share reject or leave unknown.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { changesFor, type Wanted } from "../../../../src/features/environments/shared/changes.ts";
+import {
+  planVariableChanges,
+  type Wanted,
+} from "../../../../src/features/environments/shared/changes.ts";
 import { planDeletion } from "../../../../src/features/environments/shared/plan-definition.ts";
 import {
   emptyDefinition,
-  type Subject,
+  type DefinitionSubject,
 } from "../../../../src/features/environments/shared/read-definitions.ts";
 import { parseDefinition } from "../../../../src/contract/environment-definition.ts";
 import { evaluate, Evaluator } from "../../../../src/features/environments/shared/evaluator.ts";
 import type { LoadedFolder } from "../../../../src/features/environments/shared/load.ts";
 import { lockedOutBy } from "../../../../src/features/environments/shared/locked-out.ts";
 import { withUses } from "../../../../src/features/environments/shared/outside.ts";
-import { promoted } from "../../../../src/features/environments/shared/promotion.ts";
+import { preparePromotion } from "../../../../src/features/environments/shared/promotion.ts";
 import {
-  renamedFrom,
+  prepareRename,
   type Describer,
 } from "../../../../src/features/environments/shared/carried-settings.ts";
 import { resultsOf } from "../../../../src/features/environments/shared/results.ts";
@@ -39,7 +42,7 @@ const filled = (length: number) =>
   folder(Object.fromEntries(Array.from({ length }, (_, at) => [`V${at}`, "1"])));
 const variablesIn = (home: LoadedFolder) => [...variablesOf([home]).values()];
 const plan = (home: LoadedFolder, name: string, wanted: Wanted = { value: "1" }) =>
-  changesFor([home], new Map([[name, wanted]]), { marksSettings: false });
+  planVariableChanges([home], new Map([[name, wanted]]), { marksSettings: false });
 
 describe("a plan for an environment", () => {
   it("needs a valid folder, distinct sources, and an offline period of at most 30 days", () => {
@@ -63,8 +66,8 @@ describe("a plan for an environment", () => {
 
   it("deletes the listed versions of a whole folder in one batch, but no leased secret", () => {
     const deleted = (home: LoadedFolder) => {
-      const subject: Partial<Subject> = { home: "dev/", folders: [home] };
-      const deletion = planDeletion(subject as Subject);
+      const subject: Partial<DefinitionSubject> = { home: "dev/", folders: [home] };
+      const deletion = planDeletion(subject as DefinitionSubject);
       return "code" in deletion
         ? deletion.code
         : deletion.changes.map((each) => each.expectedVersionId);
@@ -83,7 +86,7 @@ describe("a plan for an environment", () => {
         getEnvironment: async () => ({ folders: [filled(count)] }),
       };
       const subject: object = { client, home: "qa/", folders: [filled(1)], variables: new Map() };
-      const { notes } = await lockedOutBy(subject as Subject, {
+      const { notes } = await lockedOutBy(subject as DefinitionSubject, {
         ...emptyDefinition,
         include: ["dev/"],
       });
@@ -94,14 +97,14 @@ describe("a plan for an environment", () => {
   it("neither promotes a manual mark as a setting, nor prints that value", () => {
     const [like = assert.fail()] = variablesIn(folder({ PASSWORD: "hunter2" }, { mark: "true" }));
     const notes = ["its mark as a setting is not promoted"];
-    assert.deepEqual(promoted(like, "dev/"), { like, value: "hunter2", notes });
+    assert.deepEqual(preparePromotion(like, "dev/"), { like, value: "hunter2", notes });
   });
 
   it("renames variables only if their key, tags and policy can follow", async () => {
     const rename = (described: (id: string) => object, state?: object) => {
       const respond = async ({ secretId }: { secretId: string }) => described(secretId);
       const reader = { describeSecret: respond, getResourcePolicy: respond } as Describer;
-      return renamedFrom(reader, variablesIn(folder({ A: "1", B: "1" }, state)));
+      return prepareRename(reader, variablesIn(folder({ A: "1", B: "1" }, state)));
     };
     const team = { key: "team", value: "a" };
     const kept = await rename(() => ({ kmsKeyId: "own", tags: [team, { key: "holdfast:plain" }] }));

@@ -4,9 +4,9 @@ import { beforeEach, describe, it } from "mocha";
 import type { HoldfastClient } from "../../../../src/client/client.ts";
 import { emptyDefinition } from "../../../../src/features/environments/shared/read-definitions.ts";
 import {
-  obsoleteShares,
+  findObsoleteShares,
   planShares,
-  sharesAround,
+  describeExistingShares,
   withShares,
 } from "../../../../src/features/environments/shared/shares.ts";
 import { addUser } from "../../../core/services/access/known-user.ts";
@@ -105,13 +105,13 @@ describe("the shares of an environment", () => {
       }
       const both = { ...emptyDefinition, include: ["shared/", "kept/"] };
       const after = { ...emptyDefinition, include: ["kept/"] };
-      const obsolete = await obsoleteShares(client, folder, both, after);
+      const obsolete = await findObsoleteShares(client, folder, both, after);
       assert.deepEqual(obsolete, [{ ...share, mayEnd: true }]);
     });
 
     it("are not obsolete while another preview needs the source", async () => {
       await client.putGrant({ ...grant, holder: "readers/app/previews/" });
-      const obsolete = () => obsoleteShares(client, "app/previews/1/", before, undefined);
+      const obsolete = () => findObsoleteShares(client, "app/previews/1/", before, undefined);
       assert.equal((await obsolete()).length, 1);
       await define("app/previews/2/", { include: ["shared/"] });
       assert.deepEqual(await obsolete(), []);
@@ -122,7 +122,7 @@ describe("the shares of an environment", () => {
       await define("base/", { uses: ["shared/KEY"] });
       await client.putGrant(grant);
       const after = { ...emptyDefinition, include: ["base/"] };
-      assert.deepEqual(await obsoleteShares(client, folder, before, after), []);
+      assert.deepEqual(await findObsoleteShares(client, folder, before, after), []);
     });
   });
 
@@ -130,11 +130,14 @@ describe("the shares of an environment", () => {
     beforeEach(() => client.putGrant(grant));
 
     it("are reported if they give its readers another folder", async () => {
-      assert.match(String(await sharesAround(client, folder)), /can also read shared\/ through/);
+      assert.match(
+        String(await describeExistingShares(client, folder)),
+        /can also read shared\/ through/,
+      );
     });
 
     it("are reported if they open it to the readers of another folder", async () => {
-      const messages = await sharesAround(client, "shared/eu/");
+      const messages = await describeExistingShares(client, "shared/eu/");
       assert.match(String(messages), /readers of app\/prod\/ can also read shared\/eu\//);
     });
   });
@@ -167,11 +170,11 @@ describe("a caller who may not manage a source", () => {
   });
 
   it("learns of an obsolete share, but is not offered to end it", async () => {
-    const obsolete = await obsoleteShares(client, folder, before, undefined);
+    const obsolete = await findObsoleteShares(client, folder, before, undefined);
     assert.deepEqual(obsolete, [{ ...share, mayEnd: false }]);
   });
 
   it("does not learn of an obsolete share of all previews", async () => {
-    assert.deepEqual(await obsoleteShares(client, "app/previews/1/", before, undefined), []);
+    assert.deepEqual(await findObsoleteShares(client, "app/previews/1/", before, undefined), []);
   });
 });

@@ -4,12 +4,15 @@ import { describe, it } from "mocha";
 import { editorLine } from "../../../../src/base/dotenv-export.ts";
 import { parseDotenv } from "../../../../src/base/dotenv.ts";
 import { Resolver } from "../../../../src/client/resolver.ts";
-import { changesFor, type Wanted } from "../../../../src/features/environments/shared/changes.ts";
+import {
+  planVariableChanges,
+  type Wanted,
+} from "../../../../src/features/environments/shared/changes.ts";
 import { importedDotenv } from "../../../../src/features/environments/shared/imported.ts";
 import { looksLikeSetting } from "../../../../src/contract/obvious-settings.ts";
 import {
   folderNamed,
-  originOf,
+  formatOrigin,
   variablesOf,
   type Folder,
 } from "../../../../src/features/environments/shared/variables.ts";
@@ -28,7 +31,7 @@ function valuesOf(...folders: Folder[]) {
 
 function plan(folders: Folder[], wanted: Record<string, string | undefined>) {
   const wishes = Object.entries(wanted).map(([name, value]): [string, Wanted] => [name, { value }]);
-  return changesFor(folders, new Map(wishes), { marksSettings: true });
+  return planVariableChanges(folders, new Map(wishes), { marksSettings: true });
 }
 
 /** The last folder once the batch is applied. */
@@ -84,7 +87,7 @@ describe("the variables of a folder", () => {
   it("have rivals only among the derived ones of one folder", () => {
     const folders = [folder("s/", { "a-b": "0" }), folder("p/", { "a-b": "1", a: '{"b":"2"}' })];
 
-    assert.deepEqual(variablesOf(folders).get("A_B")?.rivals.map(originOf), ["p/a-b"]);
+    assert.deepEqual(variablesOf(folders).get("A_B")?.rivals.map(formatOrigin), ["p/a-b"]);
   });
 
   it("belong to one folder, however it is written", () => {

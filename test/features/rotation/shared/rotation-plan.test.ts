@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import {
-  rotationPlan,
+  planRotation,
   type RotationChoices,
   type RotationPlan,
 } from "../../../../src/features/rotation/shared/rotation-setup.ts";
@@ -20,7 +20,7 @@ const keywords = (written: string) => `host=127.0.0.1 user=app password=${writte
 const [elsewhere, alternating] = ["127.0.0.2/reports", { superuser: "admin" }];
 
 type Values = Record<string, string>;
-type Choices = RotationChoices & { shared?: Values; reader?: Partial<SetupClient> };
+type Choices = RotationChoices & { shared?: Values; client?: Partial<SetupClient> };
 
 function folderOf(prefix: string, values: Values) {
   const secrets = Object.entries(values).map(([word, value]) => ({
@@ -35,14 +35,14 @@ function folderOf(prefix: string, values: Values) {
 /** Plans for DB_URL in app/, which includes shared/. Only a secret named ROTATED is rotated. */
 function planFor(
   values: Values,
-  { shared = {}, reader, ...choices }: Choices = {},
+  { shared = {}, client, ...choices }: Choices = {},
   name = "DB_URL",
 ) {
   const folders = [folderOf("shared/", shared), folderOf("app/", { DB_URL: urlOf(), ...values })];
   const empty = () => Promise.resolve({ environments: [] });
   const usual = { listEnvironments: empty, describeSecret: empty, getResourcePolicy: empty };
-  return rotationPlan({ folders, used: [] }, name, choices, {
-    reader: { ...usual, ...reader } as SetupClient,
+  return planRotation({ folders, used: [] }, name, choices, {
+    client: { ...usual, ...client } as SetupClient,
     lists: [],
     dryRun: () => Promise.resolve(0),
   });
@@ -207,13 +207,13 @@ describe("the plan of a rotation set-up", () => {
 
   it("encodes the password where drivers decode it, and keeps existing references", async () => {
     const query = "postgres://localhost/shop?user=app&password=";
-    const { ofVariables } = await planFor({
+    const { variableChanges } = await planFor({
       DB_URL: urlOf("app:a:b"),
       QUERY: `${query}a:b`,
       URL: urlOf(`app:${to("PASS")}`),
       PASS: "a:b",
     });
-    const written = ofVariables.map(
+    const written = variableChanges.map(
       ({ versions }) => /#password[|\w]*|PASS/.exec(JSON.stringify(versions))?.[0],
     );
     assert.deepEqual(written, ["#password|url", "#password", "PASS", "#password"]);
@@ -225,8 +225,8 @@ describe("the plan of a rotation set-up", () => {
       SALT: `a${to("ROTATED#password")}`,
       URL: urlOf("app"),
     };
-    const reader = { listEnvironments: () => Promise.reject(new Error("denied")) };
-    const { notes, days } = await planFor(values, { reader });
+    const client = { listEnvironments: () => Promise.reject(new Error("denied")) };
+    const { notes, days } = await planFor(values, { client });
     assert.match(
       notes.join(),
       /DB_URL .* old password.*where URL gets.*how SALT uses.*could not be listed/,
@@ -242,14 +242,14 @@ describe("the plan of a rotation set-up", () => {
       planFor(plain),
       planFor({}, { withoutTls: true }),
     ];
-    const isOff = ({ ofLogin }: RotationPlan) => JSON.stringify(ofLogin).includes("ssl");
+    const isOff = ({ loginChanges }: RotationPlan) => JSON.stringify(loginChanges).includes("ssl");
     assert.deepEqual((await Promise.all(plans)).map(isOff), [false, false, true, true]);
   });
 
   it("updates only the version of a login that it has read, and can put that back", async () => {
-    const { ofLogin, undo } = await planFor({ db: loginOf() }, alternating);
+    const { loginChanges, undo } = await planFor({ db: loginOf() }, alternating);
     assert.deepEqual(
-      [ofLogin.map((each) => each.expectedVersionId), undo.versions],
+      [loginChanges.map((each) => each.expectedVersionId), undo.versions],
       [["1"], [{ secretString: loginOf() }]],
     );
   });
