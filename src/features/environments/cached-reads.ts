@@ -5,7 +5,7 @@
 // the audit log. Two rules keep the response correct:
 //
 // 1. An entry is valid only while its folders and used secrets are unchanged (read-cache.ts). A
-//    change of a key, a principal or another record of the region invalidates all entries.
+//    change of a KMS key, a principal or another record of the region invalidates all entries.
 // 2. A response is reused only for a caller whom the policies treat alike (cache-keys.ts).
 //
 // The snapshot of the environment's records is cached separately, because every caller can use it.
@@ -61,6 +61,7 @@ export async function readThroughCache<Result extends object>(
   // This call must not join an equal read that is in progress, because that read may have begun
   // before a write that this caller must see. It looks in the cache again when its turn comes.
   const readInTurn = async (): Promise<Result> => lookUp(call, read) ?? readAndStore(call, read);
+  // The queue limits the memory of waiting requests. Four bytes a character is an estimate.
   const requestBytes = 4 * (read.variant.length + String(read.target).length);
   return getNodeReads(deps).admission.run(caller, requestBytes, readInTurn);
 }
@@ -98,7 +99,7 @@ async function readAndStore<Result extends object>(
   addReads(call, reads);
 
   // If a grant expired during the read, or a policy consulted the time and the time has moved on,
-  // the key has changed. The response may then be wrong for either key, so it is not stored.
+  // the cache key has changed. The response may be wrong for either key, so it is not stored.
   const conditionKeys = [...consulted].sort();
   const key = buildCacheKeys(call, read)?.forResponse(conditionKeys);
   const isKeyUnchanged =
@@ -159,7 +160,7 @@ function detachFromConnection({
 
 /**
  * Reports the versions that a response was built from to the audit log. The array is not copied
- * unless that is necessary, because the log recognizes a repeated read fastest by its identity.
+ * unless that is necessary, because the log does less work when it gets the same array again.
  */
 function addReads({ caller: { subject } }: OperationCall, reads: RequestSubject["reads"]): void {
   if (subject && reads) subject.reads = subject.reads ? [...subject.reads, ...reads] : reads;

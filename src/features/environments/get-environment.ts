@@ -1,5 +1,8 @@
 // The handler of GetEnvironment. This file decides what a request reads and which permissions it
 // needs at the outset. views.ts builds the response, and authorizes each secret.
+//
+// A request may name both an environment and a list of folders to fall back on. The choice between
+// them reveals that a definition exists only to a caller who may see it, or may list all secrets.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { returnsValues } from "../../contract/operations.ts";
 import { supports } from "../../core/machine/feature-level.ts";

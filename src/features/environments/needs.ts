@@ -23,6 +23,7 @@ export const findNeeds: Environments["needsOf"] = (call, folder) =>
     .then((snapshot) => traceNeeds(call, snapshot, "inspect"))
     .catch(ignoreProblem);
 
+/** resolution.ts describes the modes of `unreadable`. */
 async function traceNeeds(
   call: OperationCall,
   snapshot: Snapshot,
@@ -54,7 +55,7 @@ async function traceNeeds(
 
 /**
  * Returns the sources that the environment would have after a batch, and that are not shared with
- * its readers. `unshared` has those that a read needs, and `unused` has the others.
+ * its readers. Such a source is in `unshared` if a read needs it, and otherwise in `unused`.
  *
  * The result reveals which `uses` the values refer to. Only the writer of the definition may learn
  * that, so this function returns undefined unless the batch changes the definition.
@@ -76,7 +77,7 @@ export async function findUnsharedSources(
   return (await finding.catch(ignoreProblem)) ?? {};
 }
 
-/** Returns the names in `uses`, from those of the definitions that the caller may see. */
+/** Returns the names under `uses` in each definition that the caller may see. */
 export function visibleUses(call: OperationCall, { folders }: Snapshot): readonly string[] {
   return folders.flatMap(({ prefix, definition }) =>
     definition && maySeeDefinition(call, prefix) ? definition.uses : [],

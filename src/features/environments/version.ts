@@ -61,8 +61,8 @@ function formatAsUuid(digest: string): string {
  * Returns the latest time of deletion among the folder's purged secrets, or 0 if it has none. A
  * purged secret is gone from the snapshot, so only the journal of purges still has that time.
  *
- * A failover leaves two kinds of purges in the journal that are no changes of the environment. They
- * are ignored, because a later date would make a client give up the newer values that it holds:
+ * A client replaces the values that it holds when it sees a later date. After a failover, its
+ * values may be newer than this region's. So these two kinds of purge must not advance the date:
  *
  * - The failover lost a secret's creation, and a node has therefore removed the secret.
  * - The failover lost the purge itself, so the secret still exists.

@@ -5,8 +5,9 @@
 // the application a password that `new-db` rejects.
 //
 // If the login has the field `sameServer`, even an empty one, all its addresses are known. Any
-// other address then fails the rotation's check, and the scheduled rotation waits. Without that
-// field, the other address may be a connection pooler, so the check only warns.
+// other address in the login's own environment then fails the rotation's check, and the scheduled
+// rotation waits. Without that field, the other address may be a connection pooler, so the check
+// only warns, with the verdict `untried`.
 //
 // Variables are read with the permissions of the caller or of the rotation's owner, who is the
 // principal that configured it. A variable that this principal may not read is never reported.

@@ -45,9 +45,9 @@ export interface EffectContext {
    */
   readonly own?: readonly string[];
   /**
-   * The review of a proposal lists these secrets itself. If this field is present, the other
-   * changed variables of the `own` folders do get rows, such as a DB_URL that refers to a proposed
-   * DB_HOST.
+   * The review of a proposal already shows these secrets. If this field is present, only their
+   * changes are omitted, instead of all changes in the `own` folders. For example, a proposed
+   * DB_HOST gets no row, but a DB_URL that refers to it gets one.
    */
   readonly reviewed?: readonly { readonly name?: string }[] | undefined;
   /** The client will create these shares before it applies the batch. */
@@ -56,6 +56,7 @@ export interface EffectContext {
 
 /** Collects the environments that have the same finding and are shown in one row. */
 interface Group extends Finding {
+  /** If the row suggests a share, the share is with the readers of this folder. */
   readonly shareFolder: string;
   readonly labels: string[];
 }

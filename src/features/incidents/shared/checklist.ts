@@ -7,6 +7,8 @@
 // The input is a list of items, usually one for each known version of a secret. All items with one
 // name become one row, which has the state of the most urgent item. If a leaver has read a retired
 // and a replaced version of `shop/prod/DB`, the row is "replaced".
+//
+// The checklist also lists "gaps", which are the things that could not be checked.
 import { Acceptance } from "./acceptance.ts";
 import { folderOf } from "../../../contract/references.ts";
 import { acceptanceLine } from "./acceptance-file.ts";
@@ -38,8 +40,9 @@ export interface KnownItem {
   readonly state: RowState;
   readonly why: string;
   /**
-   * If rotation set-up wrote the version, and it has no credential of its own, this names the
-   * rotated secrets that it refers to. The item closes when their rows are closed.
+   * After a rotation set-up, a variable such as DB_URL has no password of its own, and refers to a
+   * rotated secret such as DB_LOGIN. This field names those secrets. The item for DB_URL closes
+   * when the row for DB_LOGIN is closed.
    */
   readonly logins?: readonly string[] | undefined;
 }
@@ -60,7 +63,7 @@ export interface Checklist {
   /** Counts all rows by state. A report that may truncate `rows` sets this field. */
   readonly totals?: ReadonlyMap<RowState, number>;
   readonly acceptedBy: string | undefined;
-  /** The operator can give these names to accept open gaps. Some gaps cannot be accepted. */
+  /** The value to pass to `--accept` for each open gap. A gap that cannot be accepted has none. */
   readonly gapLines: readonly string[];
   /** For each accepted gap, `Name` is the acceptance and `What` describes the gap. */
   readonly acceptedGaps: readonly { readonly Name: string; readonly What: string }[];
@@ -71,8 +74,9 @@ export interface Checklist {
 const displayOrder = Object.keys(rowStates);
 
 /**
- * The item that comes first in this order gives a row its state and reason. An item that only waits
- * for its login follows the other open items, because those need action on this row.
+ * A row takes its state and reason from its most urgent item, which comes first in this list.
+ * "waits for login" is an item that only refers to a secret such as DB_LOGIN. It is the least
+ * urgent open item, because the operator resolves it on that secret's row.
  */
 const urgencyOrder = ["in-use", "replaced", "waits for login", "accepted", "retired", "setting"];
 

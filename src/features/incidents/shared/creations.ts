@@ -10,7 +10,7 @@ import { commandLine } from "../../../contract/commands/remedy.ts";
 
 /**
  * A rotation or a leased secret runs as the principal who last configured it. The leaver's audit
- * records do not show whether someone else has done so since, so the regions report that.
+ * records omit later changes by other people, so each region reports what still runs as the leaver.
  */
 export interface Configured {
   /** Holds the rotations that run as the leaver, by region and then by secret name. */

@@ -103,8 +103,8 @@ function listSightings(activities: readonly RegionActivity[]): Sighting[] {
 }
 
 /**
- * Adds a gap for the seen versions that are gone. Call this after the checklist's rows are built,
- * because the `NAME@VERSION` lines that accept a secret's row also accept this gap.
+ * Adds a gap for the versions that the leaver saw and that no longer exist. An operator who accepts
+ * a secret's row also accepts this gap, so call this function after the rows have been built.
  */
 export function reportGoneVersions(
   { problems }: Inquiry,

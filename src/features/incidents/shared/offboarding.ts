@@ -6,9 +6,10 @@
 // 3. Build the checklist, and apply the operator's acceptances.
 // 4. With `--rotate`, start rotations. Their rows close only in a later run, which has the proof.
 //
-// The report has two results. The verdict counts what is still found in Holdfast, and the checklist
-// lists what may still work anywhere. A Stripe key that was overwritten is no longer a finding of
-// the verdict, but its row stays open. ../DESIGN.md has a worked case.
+// The report has three parts. A "finding" is something exposed that is still stored in Holdfast. A
+// "gap" is something that could not be checked. The checklist has a row for each credential that
+// may still work anywhere. For example, a Stripe key that was overwritten is no longer a finding,
+// but its row stays open. ../DESIGN.md has a worked case.
 import { leftOutNote } from "../../../contract/sensitive.ts";
 import { Acceptance, acceptedPerCall } from "./acceptance.ts";
 import { exposedStates } from "../../../contract/audit-activity.ts";
@@ -217,8 +218,9 @@ function findRetirableLogins(
 }
 
 /**
- * The operator normally names a secret twice to accept both its gap and its finding. If the finding
- * only says that a version could not be checked, it repeats the gap, so once is enough.
+ * A secret can be reported both as exposed (a finding) and as not fully checked (a gap). Each of
+ * the two normally needs its own `--accept NAME`. A finding in the state `unknown` or `denied` says
+ * no more than the gap does, so one `--accept NAME` covers both.
  */
 function tryAcceptExposure(acceptance: Acceptance, { name, state }: Exposure): boolean {
   return state === "unknown" || state === "denied"

@@ -170,16 +170,20 @@ function buildFields(
 }
 
 /**
- * Rejects a set-up that would reconfigure a login that is already rotated. After the database has
- * moved, the login may get other TLS settings and another superuser. Even then it must not gain or
- * lose `masterarn`, by which the set-up chooses between a single user and alternating users.
+ * Limits what a repeated set-up may change in a login that already has a rotation:
+ *
+ * - If the database has not moved, no field may change.
+ * - If it has moved, the TLS settings and the superuser (`masterarn`) may change too.
+ *
+ * A superuser may never be added or removed, because that would switch between rotating a single
+ * user and alternating between two users.
  */
 function requireSameRotation(
   { name, fields: stored }: StoredLogin,
   wanted: Fields,
   { isMoved }: Pick<Addresses, "isMoved">,
 ): void {
-  const keepsStrategy = "masterarn" in stored === "masterarn" in wanted;
+  const keepsStrategy = Object.hasOwn(stored, "masterarn") === Object.hasOwn(wanted, "masterarn");
   const isAllowed = isMoved ? keepsStrategy : JSON.stringify(stored) === JSON.stringify(wanted);
   if (!isAllowed) throw new SetupRejected(`${name} is already rotated`, "Change its fields there.");
 }
