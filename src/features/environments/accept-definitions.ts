@@ -1,6 +1,10 @@
-// Checks a definition whenever one is about to take effect, whether by a new value, a moved label,
-// a new tag or a restore. If the check passes, the write gets an extra step, `accept_definition`.
-// A value that becomes current without that step defines no environment.
+// Checks an environment's definition before it takes effect. The definition of `shop/dev/` is the
+// secret `shop/dev/.environment`. It names the environment's sources: whole folders under
+// `include`, and single secrets under `uses`.
+//
+// A new value, a moved label, a new tag or a restore can each put a definition into effect. If the
+// check passes, the server adds the step `accept_definition` to the write. A value that becomes
+// current without that step defines no environment.
 //
 // The main rule is that a caller may add only sources that they may read. Environments are often
 // read by a deployment tool with wide permissions. Without the rule, a developer could make
@@ -81,8 +85,9 @@ async function authorizeAdditions(
   const added = (list: "include" | "uses" | "allow"): readonly string[] =>
     definition[list].filter((each) => previous?.[list].includes(each) !== true);
   if (added("allow").length > 0) {
-    // Allowing a variable such as NODE_OPTIONS is for those who manage the folder. PutGrant stands
-    // for that right, because no grant below the level `manage` has this action.
+    // The list `allow` lets the environment set variables that can load code, such as NODE_OPTIONS,
+    // so only a manager of the folder may add to it. The server recognizes a manager by the
+    // permission for PutGrant, which no grant below the level `manage` gives.
     const resource = { named: secret.name, arn: secret.arn, placed: secret };
     enforce(call, [own({ operation: "PutGrant", context: {} }, resource)]);
   }
@@ -103,8 +108,9 @@ async function requireReadableFolder(
   folder: string,
   definedBy: SecretRecord,
 ): Promise<void> {
-  // Two impossible names of different lengths stand for the future secrets. A pattern in a policy
-  // can match both only with a `*`.
+  // Future secrets have no names yet, so the server tests two names that no secret can have. Their
+  // lengths differ so that a policy for `shared/*` matches both, but a policy for `shared/?` does
+  // not.
   const toReadAny = [`${folder}\0`, `${folder}\0\0`].map((name) => {
     const arn = unmintedArn(call.deps.identity, name);
     const resource = { named: `${folder}*`, arn, placed: definedBy };
@@ -152,7 +158,8 @@ export const proposeChecked: Environments["proposeChecked"] = async ({ deps, cal
     expectedChangedAt: before?.changedAt,
     steps: [command, accepted],
   };
-  // Every batch needs a receipt. No retry will look for this one, so its content is a placeholder.
+  // Every batch stores a receipt, by which the server recognizes a retry of that batch. The client
+  // sent a single command and never learns this receipt's ID, so the content is a placeholder.
   const receipt = { id: entropy.uuid(), content: new Uint8Array(1) };
   await propose(call, { kind: "change_secrets", secrets: [batched], receipt });
   return outcome.reply;

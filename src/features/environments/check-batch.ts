@@ -16,8 +16,9 @@ import { Sources } from "./sources.ts";
 type Unreadable = "peek" | "skip";
 
 /**
- * Throws `environments_broken` if the batch would break an environment or one of `folderLists`.
- * Otherwise returns how many of them were not checked because the caller may not see them.
+ * Throws `environments_broken` if the batch would break an environment. Each entry of
+ * `folderLists`, such as `["shared/", "shop/prod/"]`, counts as an environment too. Returns the
+ * number of environments that were not checked because the caller may not see them.
  */
 export async function checkBatch(
   call: OperationCall,

@@ -7,6 +7,10 @@
 //
 // The search simulates the reads of each principal that the caller may inspect. If it cannot cover
 // all principals, or runs out of time, it says so with `hasUncheckedReaders`.
+//
+// The search compares two outlines, from before and after the batch. An outline (outline.ts) is the
+// graph of an environment's references. Its `links` are the secrets and JSON keys from which the
+// variables are built, and its `home` is the environment's own folder.
 import { definitionName } from "../../contract/environment-definition.ts";
 import { sharedFolderOf } from "../../base/share-holders.ts";
 import { compileGrant } from "../../core/access/grant-policy.ts";
@@ -39,7 +43,10 @@ const limits = { lockOuts: 1_000, ms: 2_000 };
 interface Need {
   readonly name: string;
   readonly version: Version;
-  /** This is the own or included folder that holds the secret, or else the secret's name. */
+  /**
+   * If the secret is in one of the environment's folders, the source is that folder, such as
+   * `shared/`. For any other secret, the source is the secret's name, such as `keys/MAIL`.
+   */
   readonly source: string;
 }
 
@@ -47,7 +54,10 @@ interface ChangedNeeds {
   /** Holds the needs before the batch, by the names of their secrets. */
   readonly present: ReadonlyMap<string, Need>;
   readonly added: readonly Need[];
-  /** Names the new `uses` that may be needed, because an unreadable value could refer to them. */
+  /**
+   * Names the secrets that the batch adds to `uses`, and that readers may or may not need. No value
+   * that the caller may read refers to these secrets, but a value hidden from the caller might.
+   */
   readonly possible: readonly string[];
   /** Names the folders and secrets outside its own folder that the environment begins to need. */
   readonly newSources: readonly string[];
@@ -63,7 +73,11 @@ type Findings = Pick<
   EnvironmentEffect,
   "newSources" | "lockedOut" | "omittedLockOuts" | "hasUncheckedReaders"
 > & {
-  /** Naming a new source reveals a reference in these values, so they must be audited. */
+  /**
+   * Lists the values that refer to a secret in `newSources`. A reference is part of a value, and
+   * the response reveals it by naming that secret. The server must therefore audit these values as
+   * read.
+   */
   readonly quoted: readonly Link[];
 };
 
@@ -118,7 +132,9 @@ export class LockOuts {
     const startMs = deps.clock.monotonicMs() - this.#spentMs;
     const candidates = await this.#callersAround?.(after.home);
     if (candidates === undefined) return { lockOuts: [], isComplete: false };
-    // Inherited secrets are tried first, because other environments can reuse a denial of one.
+    // The search tries the secrets outside the environment's own folder first. If a principal may
+    // not read `shared/HOST`, `#deniedSecrets` records that name, and the search can skip the
+    // principal in every other environment that needs `shared/HOST`.
     const inheritedFirst = [...present.values()].sort(
       (one, other) => Number(one.source === after.home) - Number(other.source === after.home),
     );
@@ -141,8 +157,9 @@ export class LockOuts {
 
   /** Returns a present need that the principal does not meet, which shows that it is no reader. */
   #findUnmetNeed(call: CallerInState, present: readonly Need[]): Need | undefined {
-    // An environment without variables needs only its definition, which even a grant of `list`
-    // lets a principal see. To count as a reader, the principal must be able to read that secret.
+    // In an environment without variables, the only need is the definition. `meetsNeed` accepts any
+    // principal who may describe the definition, so it would count the holder of a mere `list`
+    // grant as a reader. A single need is therefore tested with GetSecretValue.
     if (present.length === 1) return present.find((each) => !mayReadSecret(call, each));
     const unmet = present.find((each) => !meetsNeed(call, each));
     if (unmet !== undefined) this.#deniedSecrets.set(call.caller.principal, unmet.name);
@@ -160,8 +177,11 @@ function compareNeeds(before: Outline, after: Outline): ChangedNeeds {
   const uses = hasUnknownReferences ? visibleUses(after.state.call, after.snapshot) : [];
   const possible = uses.filter((name) => !declaredBefore.has(name) && !future.has(name));
 
-  // `holdfast run` needs no access to a definition that has no sources, so such a definition is no
-  // need. It is kept if it is the only present need, because nothing else identifies the readers.
+  // If a definition lists nothing under `include` or `uses`, `holdfast run` works without access to
+  // it. Such a definition therefore does not count as a need.
+  //
+  // The exception is an environment that has no variables before the batch. Its definition stays in
+  // `present`, because the search has no other secret by which to recognize the present readers.
   const definition = definitionName(home);
   const sourcesAfter = ownFolder(after.snapshot).definedBy?.definition?.sources ?? [];
   const hadSources = declaredBefore.size > 1;

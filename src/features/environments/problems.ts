@@ -96,7 +96,9 @@ export async function findProblems(
     }
   } catch (error) {
     if (!isProblem(error)) throw error;
-    // If the server cannot read a plain list as a whole, a client reads its secrets one by one.
+    // This error concerns the whole target, which may have too many secrets, for example. Such an
+    // error breaks an environment with a definition. It does not break a plain list of folders,
+    // because the client then falls back on reading the secrets one by one.
     if (isDefined) problems.set(error.message, error.message);
   }
   return problems;

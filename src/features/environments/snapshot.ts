@@ -57,8 +57,9 @@ export interface Snapshot {
   /** Maps each name in the `uses` of any folder to its secret, or to undefined if none exists. */
   readonly used: ReadonlyMap<string, SecretRecord | undefined>;
   /**
-   * Holds the definitions of subfolders, even deleted ones. Creating or deleting such a definition
-   * changes the environment, because a subfolder with a definition gives it no members.
+   * Holds the definitions of subfolders, including definitions that are scheduled for deletion.
+   * Creating or deleting one changes the outer environment. For example, `shop/prod/KEY` belongs to
+   * the environment `shop/` only while `shop/prod/` has no definition of its own.
    */
   readonly nestedDefinitions: readonly SecretRecord[];
   /** Returns whether the name lies in one of the folders, and outside any nested environment. */

@@ -1,8 +1,11 @@
-// Finds the sources that a grant's holder still needs to read the environments in its folder.
+// Finds the sources to which a grant's holder still needs access in order to read the environments
+// that the grant covers. A source is a folder that an environment includes, or a secret that it
+// lists under `uses`.
 //
 // For example, the environment `shop/prod/` includes the folder `shared/prod/`. A grant to Alice on
-// `shop/` does not open that source, so she could not read the environment. The response to the
-// grant therefore names `shared/prod/`, and the share that would open it.
+// `shop/` does not cover that source, so she could not read the environment. The response to the
+// grant therefore names `shared/prod/`. It also suggests a share, which is a grant of that source
+// to the readers of `shop/prod/`.
 //
 // The result is only advice, and gives no access. It draws only on the definitions that the caller
 // may describe. A source also counts as missing if the holder's access to it ends before the grant.
@@ -62,7 +65,8 @@ export async function findMissingSources(
   for (const [environment, sources] of await listSourcesByEnvironment(call, grant.prefix, slices)) {
     if (slices.isOver()) await slices.rest();
     if (missing.size + shares.size >= 2 * maxChecked) break;
-    // If the grant contains all previews, suggest one share for them all instead of one for each.
+    // A preview is an environment such as `shop/previews/42/`. If the grant covers all of
+    // `shop/previews/`, suggest one share for that folder instead of one for each preview.
     const shared = sharedFolderOf(environment);
     const folder = contains(grant.prefix, shared) ? shared : environment;
     const lacking = sources.filter((each) => !shares.has(`${folder} ${each}`) && isMissing(each));
@@ -144,9 +148,11 @@ function findVisibleSources(call: OperationCall, name: string): readonly string[
 }
 
 /**
- * Tests whether the grantee is denied the source, and no policy or grant of theirs allows it. If
- * they have an Allow that a Deny overrides, the result is false. Another grant of `read` would not
- * help then, and could replace a higher grant that they already have.
+ * Returns true if the grantee may not access the source, and none of the grantee's policies or
+ * grants has an Allow for it.
+ *
+ * If the grantee has an Allow that a Deny overrides, the result is false. The Deny would override a
+ * new grant of `read` too, and the new grant could replace a higher one, such as `manage`.
  */
 export function lacksAllow(
   deps: ServiceDeps,

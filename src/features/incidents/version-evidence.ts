@@ -1,5 +1,6 @@
-// Collects what this region knows about one version that a leaver or a thief has seen. The
-// checklist derives the state of the version's row from this evidence.
+// Collects what this region knows about one version of a secret that a thief, or a person who has
+// left the organization, has seen. An incident report has a checklist with a row for each such
+// secret, and derives the row's state from this evidence.
 //
 // Evidence says `isRetired` only if Holdfast has ended the credential itself: it has rotated the
 // database password, or the value is one of its own tokens and has expired. An overwritten Stripe
@@ -59,7 +60,9 @@ export class EvidenceReader {
     const isCurrent = secret.labels.get(currentLabel) === versionId;
     const value = valueOf(call.deps, secret, versionId);
     if (value === undefined) return { isCurrent, why: "its key cannot be used" };
-    // A valid definition has no parts. An earlier version of the same secret may be a credential.
+    // `parts` lists the pieces of a value that could be credentials. A valid definition of an
+    // environment holds only names, so it has no parts. The secret's tag alone is not enough,
+    // because a version from before the secret became a definition may hold a credential.
     if (isMarkedAsDefinition(secret) && value.parts.length === 0) return { kind: "definition" };
     const fromText = mayRead(call, secret, versionId) && {
       ...examineTokens(call, value),
@@ -98,8 +101,9 @@ function hasSecondCredential({ text, parts }: OpenedValue): boolean {
 /**
  * Returns whether the version is a setting, which means that no part of it is sensitive.
  *
- * A plain mark that a person has set does not apply to versions that were replaced before then. If
- * `API_KEY` is overwritten with "unused" and then marked, the old key is still a credential.
+ * A person can declare a secret a setting with the tag `holdfast:plain`. That declaration does not
+ * cover versions that were replaced before the tag was set. If `API_KEY` is overwritten with
+ * "unused" and then tagged, the old key is still a credential.
  */
 function isSetting(
   { deps }: OperationCall,

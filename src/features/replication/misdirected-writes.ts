@@ -1,7 +1,13 @@
-// During a move both regions reject writes, and a load balancer needs a moment to follow. AWS SDKs
-// use up their retries within a second, so such a write waits before it gets an error that they
-// retry. The node never runs it again: only the client's retry can apply it. Clients of grpc-js do
-// not wait here, and are only told that a move is the cause.
+// Helps a client's retries outlast a move, in which the active region hands its secrets over to a
+// standby region. During a move both regions reject writes, and afterwards a load balancer needs a
+// moment to switch to the new active region.
+//
+// AWS SDKs would use up their retries within a second. The node therefore delays its response to a
+// rejected write for up to two seconds, and then returns `region_moving`, which the SDKs retry. The
+// node never runs the write again: only the client's retry can apply it.
+//
+// Clients that use grpc-js do not get this delay. They get the original error code, with an
+// indication that a move caused it. See `MoveHandling` in core/api/misdirected-writes.ts.
 import type { MisdirectedWrites } from "../../core/api/misdirected-writes.ts";
 import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 import { secretNameIn } from "../../base/arn.ts";
@@ -15,11 +21,14 @@ import { identityHome } from "./identity-source.ts";
 import { nextPrimaryOf } from "./move-primaries.ts";
 
 const waitMs = 2_000;
-/** Further writes get their error without waiting. */
+/** The node delays at most this many writes at a time, and rejects any more immediately. */
 const maxWaiting = 256;
 /** A move counts as in progress for this long after the active region has changed. */
 const afterMoveMs = 30_000;
-/** How many secrets of the backlog are examined for a handover. */
+/**
+ * To detect a move, the node searches the secrets that await replication for one that is being
+ * handed over to a new primary region. It examines at most this many secrets for each region.
+ */
 const maxExamined = 100;
 const nextBatch = { withinMs: 1_000, pollMs: 20 };
 
@@ -65,9 +74,12 @@ export class StandbyWrites implements MisdirectedWrites {
   }
 
   /**
-   * A large move hands its secrets over in batches before the active region changes. Between two
-   * batches, the region looks as if a move of only some secrets had ended. So an active region
-   * watches for up to a second for the next batch, before it lets the write fail.
+   * Returns whether a move is in progress or has just ended.
+   *
+   * A large move hands its secrets over in batches, and changes the active region only at the end.
+   * Between two batches no handover is pending, so the node cannot tell whether the move will
+   * continue or was meant for only some secrets. A node in the active region therefore waits up to
+   * a second for another batch before it returns false.
    */
   async isMoving(caller: Caller): Promise<boolean> {
     const { group, identity } = this.#node.services;
@@ -78,13 +90,14 @@ export class StandbyWrites implements MisdirectedWrites {
     for (let waitedMs = 0; ; waitedMs += nextBatch.pollMs) {
       if (await this.#showsMove()) return true;
       if (waitedMs >= watchMs) return false;
-      // A full queue is most likely a move's, and a needless retry does less harm than an error.
+      // The node cannot delay another write, so it assumes a move. A move is the likeliest reason
+      // why so many writes are waiting, and a needless retry does less harm than a failed write.
       if (this.#waiting >= maxWaiting) return true;
       await this.#pause(nextBatch.pollMs);
     }
   }
 
-  /** The caller keeps half of its time for the retry. */
+  /** Returns how long a write may wait: half of its remaining time, leaving half for a retry. */
   #spareMs({ deadlineMs }: Caller): number {
     return Math.max(0, deadlineMs - this.#node.services.clock.monotonicMs()) / 2;
   }

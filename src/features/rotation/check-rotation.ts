@@ -93,7 +93,8 @@ export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotatio
     async CheckRotation(call, request) {
       if (request.setup === undefined) return checkRotation(call, request);
       const planned = await asIfStored(call, request);
-      // A set-up sends `copiesOnly` only for older servers, which ignore the field `setup`.
+      // A set-up also sends `copiesOnly`, so that an older server, which ignores `setup`, does not
+      // contact the database. This server understands `setup`, and therefore runs the whole check.
       const result = await checkRotation(planned, { ...request, copiesOnly: false });
       return { ...result, isForSetup: true };
     },

@@ -1,5 +1,6 @@
-// Decides whether a database password that a leaver or a thief has seen is retired, which means
-// that one of Holdfast's rotations has made the database reject it.
+// Decides whether a database password is retired, which means that one of Holdfast's rotations has
+// made the database reject it. Incident reports ask this about a password that a thief, or a person
+// who has left the organization, has seen.
 //
 // A new value in the secret proves nothing, because a person can store one without changing the
 // database. A password counts as retired only if all of the following hold:
@@ -71,8 +72,10 @@ export class RetiredLogins {
     if (secret.rotation === undefined || isReplica(secret)) return {};
     const ids = [...secret.versions.keys()];
     if (!ids.every((id) => mayRead(call, secret, id))) {
-      // Comparing passwords would let this caller confirm a guess. The caller still learns that the
-      // database has moved, so that they do not start a rotation that locks programs out.
+      // The result depends on whether two versions have the same password. A caller who may not
+      // read every version could store a guess and learn from the result whether it is right, so
+      // the server compares nothing. It still reports whether the database has moved to another
+      // address, because a rotation would then lock applications out.
       this.#hasMoved ??= hasMovedForOwner(call, secret);
       if (await this.#hasMoved) return { why: movedWithoutDetails, hasMoved: true };
       return { why: "the proof of a rotation needs values that you may not read" };
@@ -87,7 +90,8 @@ export class RetiredLogins {
     const laterIds = idsAfter(ids, versionId);
     const runs = this.#findReplacingRuns(seen, laterIds);
     const [lastRun] = runs;
-    // A further rotation may miss the same servers, so this result does not suggest one.
+    // If the last rotation missed a server, the next one may miss it too. The result therefore
+    // omits `isRetirable`, which would advise the operator to rotate again.
     const missedServer = lastRun && this.#explainMissedServer(lastRun, seen);
     if (missedServer !== undefined) return { why: missedServer };
 
@@ -161,8 +165,10 @@ export class RetiredLogins {
 
   #mayHaveLostWritesAfter({ finishedVersionId, startedAt }: FinishedRun): boolean {
     const { versions, placement } = this.#secret;
-    // A secret begins in epoch 1, and each change of its primary region starts a new epoch. Only in
-    // a failover does the new primary (`home`) grant that role to itself.
+    // A secret begins in epoch 1, and each change of its primary region starts a new epoch. `home`
+    // is the epoch's primary region, and `grantedBy` is the region that appointed it. In a planned
+    // handover the old primary appoints the new one. In a failover the new primary appoints itself,
+    // so the two fields are equal.
     const rotatedInEpoch = versions.get(finishedVersionId)?.written?.epoch ?? 1;
     const epochs = placement ? [...placement.lineage, placement] : [];
     const hasFailedOver = epochs.some(
@@ -174,8 +180,9 @@ export class RetiredLogins {
   }
 
   /**
-   * Returns whether further rotations would change the password of the seen account. The previous
-   * version counts too, because it holds the other account of alternating users.
+   * Returns whether further rotations would change the password of the account in `seen`, the
+   * exposed login. That account may be in the current or the previous version: if `app` alternates
+   * with `app_clone`, the previous version holds the user whose password changes next.
    */
   #isRetirable(seen: StoredLogin): boolean {
     const { labels, rotation } = this.#secret;

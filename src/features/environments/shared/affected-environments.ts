@@ -1,9 +1,12 @@
 // Prepares the effect of a batch, as the server reports it in a dry run, for a client to show.
 //
 // The generated types make every name optional, although the server always sends it. This file
-// applies the defaults once, so that the code that words the effect can rely on the names. It also
-// adjusts the effect for shares that the client plans to create, of which the server knows nothing
-// yet.
+// applies the defaults once, so the code that formats the effect never gets an undefined name.
+//
+// The effect lists lock-outs: readers who would lose an environment because they may not read a
+// folder or secret that it begins to need, called a source. A share can prevent a lock-out by
+// granting the source to the environment's readers. The server does not know which shares the
+// client plans to create, so this file removes the lock-outs that those shares will prevent.
 import { sharedFolderOf } from "../../../base/share-holders.ts";
 import type {
   BatchEffect,

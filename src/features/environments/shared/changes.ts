@@ -55,8 +55,9 @@ export interface Wanted {
    */
   readonly wasSetting?: boolean;
   /**
-   * Names the variable from which the value is promoted. A new variable is stored in the same way:
-   * `dev/db#host` is promoted to `prod/db#host`, so references to `./db#host` still resolve.
+   * If the value is promoted (copied from another environment), this is the original variable. The
+   * planner stores a new variable in the same way as the original: `dev/db#host` is promoted to
+   * `prod/db#host`, so references to `./db#host` still resolve.
    */
   readonly like?: VariableOrigin;
   /** If this is true and the environment already inherits the same value, no override is stored. */
@@ -110,9 +111,10 @@ export interface PlanChoices {
 /**
  * Plans the changes to the last of `folders` that give each variable its wanted value.
  *
- * The caller should first read every secret for which `isNamedByValue` is true, or the planner does
- * not know the variables in it. Other secrets may be unread, but the planner then writes them even
- * if the value is the same.
+ * The caller should first read every secret for which `isNamedByValue` is true, such as
+ * `shop/dev/db`, because only its value says which variables it sets. The caller need not read a
+ * secret such as `shop/dev/PORT`. The planner cannot compare an unread value, however, so setting
+ * PORT then writes a new version even if the value is the same.
  */
 export function planVariableChanges(
   folders: readonly Folder[],
@@ -157,11 +159,12 @@ function rejectBrokenVariables(
 }
 
 /**
- * Returns the changes that a client must check for breaks.
+ * Returns the changes that must not break an environment unless the user gives `--force`.
  *
- * The result omits each write of a guarded variable, such as NODE_OPTIONS, that the definition does
- * not allow. The server reports such a write as a break. The plan already warns of it, however, so
- * the user only has to confirm the plan and does not need `--force`.
+ * A guarded variable is one that is dangerous to set, such as NODE_OPTIONS. If a batch writes one
+ * that the definition does not list under `allow`, the server reports the environment as broken.
+ * The result omits such writes, because the plan already warns of them. The user then only has to
+ * confirm the plan.
  */
 export function withoutGuarded({
   changes,
@@ -221,7 +224,9 @@ class Planner {
     }
     const current = this.#variables.get(name);
     if (current === undefined) return this.#write(name, value, wanted, wanted.like);
-    // If two secrets both set the variable, only a secret with its exact name wins over them.
+    // Rivals are secrets with an equal claim to a variable, as `db-host` and `db#host` have to
+    // DB_HOST. Updating either would leave the tie, so the planner writes the secret `DB_HOST`,
+    // whose exact name takes precedence over both.
     if (current.rivals.length > 0) return this.#write(name, value, wanted);
 
     const isInOwnFolder = current.prefix === this.#folder.prefix;

@@ -69,8 +69,8 @@ export interface Need {
   /** The last entry of the chain is the name of `reference`. */
   readonly chain: Chain;
   /**
-   * This secret's value contains the reference. It is undefined if the reference is in the caller's
-   * own template or in an override.
+   * Names the secret whose value contains the reference. The field is undefined if the reference is
+   * in a template that the caller passed to `render` or `override`.
    */
   readonly from: string | undefined;
 }
@@ -133,8 +133,10 @@ export class Evaluator {
   readonly #spent = { references: 0, bytes: 0 };
 
   /**
-   * With the naming `environment`, a reference to the secret `shop/dev/PORT` that holds `{"PORT":
-   * "80"}` gives `80`. With `keys`, it gives the JSON text, unless the reference is relative.
+   * `naming` decides how to read a JSON secret whose only key is the last part of its name. Suppose
+   * that `shop/dev/PORT` holds `{"PORT": "80"}`. A reference by that full name gives `80` with the
+   * naming `environment`, and the whole JSON object with the naming `keys`. The relative reference
+   * `./PORT` gives `80` with either naming.
    */
   constructor(naming: Naming, observer: Observer = {}) {
     this.#naming = naming;

@@ -1,4 +1,5 @@
-// Finds the readers that a new source would lock out of an environment.
+// Finds the readers that a new source would lock out of an environment. A source is a folder under
+// `include`, or a secret under `uses`, in the environment's definition.
 //
 // The server returns an environment whole or not at all. If `shop/prod/` starts to include
 // `shared/`, a role that may not read `shared/` therefore loses all of `shop/prod/`.

@@ -79,8 +79,8 @@ export class PlannedFolder {
    * Works like `setMetadata`, except that an absent `kmsKeyId` selects the default encryption key.
    */
   setProtection(name: string, protection: Protection): void {
-    // An existing or restored secret keeps its key unless the change names another. The empty
-    // string names the default key.
+    // A change without `kmsKeyId` leaves an existing or restored secret on its present encryption
+    // key. To move such a secret to the default key, the change must pass the empty string.
     const defaultKey = this.#before.get(name)?.kmsKeyId === undefined ? undefined : "";
     this.setMetadata(name, { ...protection, kmsKeyId: protection.kmsKeyId ?? defaultKey });
   }

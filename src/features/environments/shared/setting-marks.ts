@@ -18,8 +18,11 @@ export function chooseMark(
   { marksSettings }: PlanChoices,
 ): string | undefined {
   const mayMark = marksSettings || currentMark !== undefined;
-  // If the user asks for the mark, plan it even if they may not tag secrets, and let the server
-  // decide. A promoted variable is the exception: it is then stored without the mark.
+  // If the user explicitly asks for the mark, the planner adds it even if the user seems to lack
+  // the permission to tag secrets. The server then decides whether to allow the write.
+  //
+  // A promoted variable, which is copied from another environment, is treated differently: if
+  // `mayMark` is false, the planner stores the value without the mark.
   const isPromoted = like !== undefined;
   if (isSetting === true && (mayMark || !isPromoted)) return "true";
   if (!mayMark || typeof value !== "string") return undefined;

@@ -46,8 +46,9 @@ export function planWriteLike(
   const stored = hasVariables(secret) ? secret.value : "{}";
   if (stored === undefined || isRotatedOrLeased(secret)) return undefined;
 
-  // The user means the environment's folder by `./`. Without a definition, `./` in a secret of a
-  // subfolder would mean that subfolder, so the references need their full names there.
+  // A user who writes `./HOST` in the environment `shop/dev/` means `shop/dev/HOST`. If the
+  // environment has no definition, however, `./HOST` in the secret `shop/dev/mail/smtp` resolves to
+  // `shop/dev/mail/HOST`. The planner therefore stores full names in a subfolder's secret.
   const needsFullNames = folder.definition === undefined && folderOf(secret.name) !== prefix;
   const adjusted =
     needsFullNames && typeof value === "string" ? withAbsoluteReferences(value, prefix) : value;
@@ -77,8 +78,9 @@ export function planNamedWrite(
   if (isRotatedOrLeased(secret) || (hasVariables(secret) && !holdsThisVariable)) {
     return `the secret ${secret.name} holds something else`;
   }
-  // A secret cannot be empty, and the secret `http_proxy` with plain text would set HTTP_PROXY.
-  // Such values are stored in a JSON wrapper, as in `{"http_proxy": "localhost"}`.
+  // The planner wraps a value in JSON, as in `{"http_proxy": "localhost"}`, in two cases. An empty
+  // value needs the wrapper because a secret cannot be empty. A name without a capital letter needs
+  // it to keep its spelling: with plain text, the secret `http_proxy` would set HTTP_PROXY.
   const needsWrapper = isNamedByValue(prefix, secret) || value.length === 0;
   if (typeof value !== "string") {
     return needsWrapper ? "a binary value needs a name with a capital" : { secret, content: value };

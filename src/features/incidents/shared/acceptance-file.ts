@@ -1,11 +1,13 @@
-// Reads and writes the file that `--accept-file` takes. Each line has at most one acceptance, and
-// `#` begins a comment:
+// Reads and writes the file that `--accept-file` takes. An incident report has a row for each
+// exposed secret, and an operator closes a row with an acceptance, which says "I have checked this
+// myself". Each line of the file has at most one acceptance, and `#` begins a comment:
 //
 //   # Still in use: shop/prod/
 //   shop/prod/STRIPE_KEY@3f2a9c  # read on 2026-03-02; the current value
 //
-// A leaver may have chosen a name or a version ID, so both are escaped. Otherwise a version ID with
-// a newline in it could add a line that accepts another row.
+// The person whom the report investigates may have chosen a secret's name or version ID, so
+// `acceptanceLine` escapes both. Otherwise a version ID with a newline in it could add a line that
+// accepts another row.
 import { TextError } from "../../../base/text.ts";
 import { acceptanceLimits } from "../../../contract/limits.ts";
 

@@ -7,7 +7,10 @@ import type { ValuePart } from "../../../generated/public-contract.ts";
 import { someOf } from "../../../base/text.ts";
 
 export interface Holder {
-  /** Lists the exposed parts of the secret's value. It is empty if they could not be compared. */
+  /**
+   * Lists the exposed parts of the secret's value, such as a JSON field or the password in a URL.
+   * The list is empty if the server could not compare the value.
+   */
   readonly parts: readonly ValuePart[];
 }
 

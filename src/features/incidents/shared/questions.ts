@@ -1,5 +1,6 @@
 // Builds three reports: who can read a secret, who has read it, and which permissions a principal
-// really uses.
+// really uses. Each report combines the results of all linked regions. If a region does not
+// respond, the report says so, so that a partial result never looks complete.
 import {
   batchesOf,
   nearestRegion,
@@ -48,8 +49,9 @@ export async function whoCan(inquiry: Inquiry, secretId: string, action?: string
 }
 
 /**
- * Reads within this interval count as one fetch, so that a program that reads the current version
- * and then the previous one is not reported as stale.
+ * The report calls a reader stale if the reader's last fetch did not include the current version. A
+ * fetch consists of the last read and all reads within this interval before it. An application that
+ * reads the current version and then the previous one is therefore not stale.
  */
 const togetherMs = 10_000;
 

@@ -1,7 +1,11 @@
 // Merges what the regions say about each stolen secret or credential into the rows of a checklist.
 //
-// The most urgent judgement of a name decides its row. If `shop/prod/DB` is retired in `us-east-1`,
-// but `eu-west-1` still serves the stolen value, the row is in use.
+// Each region sends a judgement of each name, which is a state with a reason. From the most urgent
+// to the least, the states are `in-use`, `replaced` (the stolen value may still work at its
+// issuer), `retired` (Holdfast has made it invalid) and `setting` (it is not sensitive).
+//
+// The most urgent judgement decides the row. If `shop/prod/DB` is retired in `us-east-1`, but
+// `eu-west-1` still serves the stolen value, the row is in use.
 //
 // A theft concerns every secret of a region, so there can be a million rows. All are counted, but
 // the report keeps only a limited number.
@@ -61,7 +65,9 @@ export class StolenItems {
   }
 
   /**
-   * Adds one page. Add the nearest region's pages first, because they set the time of the theft.
+   * Adds one page of a region's response. The first page that has a time of the theft sets that
+   * time for the report. The caller must therefore begin with the nearest region, which is the one
+   * to which the client is connected.
    */
   add(region: string, { keysReplacedAt, exposures, checklist }: ListExposuresResponse): void {
     this.#stolenAt ??= keysReplacedAt;
@@ -82,7 +88,10 @@ export class StolenItems {
     }
   }
 
-  /** Accepts a finding if the operator gave its row's name or its row's line. */
+  /**
+   * Returns whether the operator has accepted the row `name`, by giving either `NAME` or
+   * `NAME@stolen-TIME`. If so, the report lists the finding `what` as accepted.
+   */
   tryAccept(name: string, what: string): boolean {
     const lines = [acceptanceLine(name, this.#versionId)];
     return (
@@ -100,7 +109,8 @@ export class StolenItems {
     const totals = new Map<RowState, number>();
     let open = 0;
     for (const [name, { logins = [] }] of this.#byName) {
-      // A row can depend on the rows of the logins that it refers to, so they are built together.
+      // If DB_URL only refers to the password in DB_LOGIN, its row can close when DB_LOGIN's row
+      // does. `buildRows` therefore needs the items of both secrets.
       const items = [name, ...logins].flatMap((each) => this.#findItem(each) ?? []);
       const row = buildRows(items, this.#acceptance).find(({ Name }) => Name === name);
       if (row === undefined) continue;

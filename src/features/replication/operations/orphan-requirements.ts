@@ -1,6 +1,9 @@
 // Defines who may read, adopt or discard an orphan, which is an unreplicated write that was
 // retained after a failover. A caller who is denied a secret is also denied its orphans.
 //
+// An orphan holds either a value or a secret's settings, such as its tags and resource policy. The
+// second kind is called a settings orphan. To adopt an orphaned value is to store it in the secret.
+//
 // A failover can lose a Deny together with the value that it protects. For example, Dana denies Lee
 // access to `shop/prod/db` and then changes the password, and both writes are lost. The present
 // policy still allows Lee, but he must not see the orphaned password. So an action is authorized
@@ -42,8 +45,9 @@ export function storedOrphanId(id: string): string {
 }
 
 /**
- * Returns the permissions for another operation on the orphan's secret. If there are two, the first
- * is checked under the present settings, and the second under the retained settings.
+ * Returns the permissions that `operation`, such as GetSecretValue, needs on the orphan's secret.
+ * If the list has two permissions, the first is checked under the secret's present settings, and
+ * the second under its retained settings.
  */
 type OnSecret = (operation: OperationName, context?: Scope["context"]) => readonly Permission[];
 
@@ -59,8 +63,9 @@ function onOrphan(
     const orphan = id === undefined ? undefined : scope.records.get(table, storedOrphanId(id));
     if (orphan === undefined) return [own(scope)];
     const all = await findResources(scope.deps.group.view, orphan);
-    // A retained policy that denies everyone could never be discarded if it applied to its own
-    // removal. So while the secret exists, only its present settings decide that request.
+    // While the secret exists, only its present settings decide who may discard a settings orphan.
+    // If the retained policy applied too, a policy that denies everyone would block its own
+    // removal.
     const discardsSettings = scope.operation === "DiscardOrphan" && orphan.settings !== undefined;
     const resources = discardsSettings ? all.slice(0, 1) : all;
     return (function* () {

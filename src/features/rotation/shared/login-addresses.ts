@@ -129,8 +129,9 @@ function aliasesStillInUse({ fields, account }: StoredLogin, logins: readonly Lo
  * Returns the login's change without the field `sameServer`. The set-up falls back on this change
  * if Holdfast cannot log in at an alias, such as a sidecar that only the application can reach.
  *
- * Returns undefined if there is no fallback: either the change has no alias, or the stored login
- * already has `sameServer`, whose removal would turn off the check for a moved database.
+ * Returns undefined if the change has no alias to remove. It also returns undefined if the stored
+ * login already has `sameServer`. Holdfast stops scheduled rotations for a moved database only if
+ * the login has that field, so the set-up must not remove it.
  */
 export function planWithoutAliases(
   [change]: readonly SecretChange[],

@@ -1,5 +1,10 @@
 // Reads what a rotation set-up must know before it writes: the values of the environments that it
 // affects, and how the secrets that now hold the password are protected.
+//
+// A set-up moves a database password out of variables such as DB_URL into a secret that Holdfast
+// can rotate, called the login's secret. The checks in this file reject the set-up if the password
+// would lose a resource policy in that move, or if the secrets that now hold it disagree on the KMS
+// key or on a tag's value. Nothing in this file changes a secret.
 import type {
   GetEnvironmentResponse,
   ListEnvironmentsRequest,
