@@ -1,5 +1,8 @@
-// What the features of a node add to the core, as the services see it. The core reads it at the
-// time of a call, and names no feature. core/feature/feature.ts is the features' side.
+// Declares the hooks through which the core's services call features. The core names no feature, so
+// it does not depend on which features a node has. Features add some hooks only when they start,
+// which is why a service looks a hook up each time that it serves a call.
+//
+// A feature supplies its hooks through the interfaces in core/feature/feature.ts.
 import type { CallName, OperationName, ResponseOf, RequestOf } from "../../contract/operations.ts";
 import type {
   RequirementTable,
@@ -28,11 +31,15 @@ export interface Extensions {
   readonly requirements: RequirementTable<Served, PendingRequirements>;
   readonly conditions: readonly FindConditions[];
   readonly expiries: readonly FindExpiries[];
-  /** By owning service. */
+  /** Each key is a secret's owning service, which identifies the kind of the secret. */
   readonly secretKinds: Map<string, SecretKind>;
   readonly holdings: Holdings[];
   readonly primaries: IsPrimaryIn[];
-  /** Each throws `RefusedError` if some region that has these identities cannot keep a share. */
+  /**
+   * The server runs these checks before it stores a share, which is a grant to the readers of a
+   * folder. Grants replicate to every region that has the same identities as this one. A check
+   * throws `RefusedError` if one of those regions may not support shares.
+   */
   readonly shareChecks: ((call: OperationCall) => Promise<void>)[];
   readonly watchAccess: readonly WatchAccess[];
   readonly checks: Checks[];
@@ -40,7 +47,11 @@ export interface Extensions {
   readonly knownCallers: ((call: OperationCall) => CallersAround) | undefined;
 }
 
-/** The callers that ListSecretAccess would try for a folder. Undefined if it would be denied. */
+/**
+ * Lists the principals and people whose access to the folder ListSecretAccess would test. Returns
+ * undefined if the current caller may not call ListSecretAccess on the folder's definition.
+ * `isPartial` is true if the list may lack entries because the current caller may not see them.
+ */
 export type CallersAround = (folder: string) => Promise<
   | {
       readonly callers: readonly (readonly [name: string, Principal])[];
@@ -131,11 +142,20 @@ export interface SecretKind {
    * Whether something outside the region still depends on the secret, so that a purge must wait.
    */
   isInUse(secret: SecretRecord): boolean;
-  /** Ends that use, for a secret that is scheduled for deletion. Throws if it cannot. */
+  /**
+   * Removes whatever makes `isInUse` true, such as leased logins in a database. The secret must
+   * already be scheduled for deletion. Throws if the secret remains in use.
+   */
   release(call: OperationCall, secret: SecretRecord): Promise<void>;
-  /** The encoded principal that its superuser secret is read as. */
+  /**
+   * A leased secret creates its logins with the credentials in a second secret, the superuser's.
+   * Returns the encoded principal with whose permissions Holdfast reads that second secret.
+   */
   superuserReader(secret: SecretRecord): Uint8Array;
-  /** The kind that `cluster exposed` lists it as, while stolen keys reveal what it has produced. */
+  /**
+   * Returns the kind under which `cluster exposed` lists the secret, such as "lease", if stolen
+   * keys reveal a produced value that may still work. Returns undefined otherwise.
+   */
   exposureOf(secret: SecretRecord): string | undefined;
 }
 
@@ -146,18 +166,31 @@ export function kindOf({ extensions }: ServiceDeps, secret: SecretRecord): Secre
 /** Asks another region whether it has taken the secret over. Undefined if it does not respond. */
 export type IsPrimaryIn = (region: string, name: string) => Promise<boolean | undefined>;
 
-/** Called before a change. Its result, called after it, names other ways to what was lost. */
+/**
+ * The core calls this hook before a change that reduces the access of `holder`, and calls the
+ * returned function after the change. That function returns warnings about the access that remains.
+ * For example, a user may lose a policy for `shop/`, but still read it through a grant.
+ */
 export type WatchAccess = (call: OperationCall, holder: string) => () => Promise<readonly string[]>;
 
-/** What a caller has in a feature, and what would outlast their access. */
+/**
+ * Holdings are what a feature has issued to a caller, such as leased database logins. They can keep
+ * working after the caller has lost access to Holdfast.
+ */
 export interface Holdings {
-  /** On the leader: revokes those of a leaver. The result is added to the response of Offboard. */
+  /**
+   * Revokes the holdings of the person or principal that is being offboarded. This method runs on
+   * the leader, and its result is added to the response of Offboard.
+   */
   offboard(
     call: OperationCall,
     who: { readonly holder: string; readonly person?: NamedPerson | undefined },
     options: { readonly dryRun: boolean },
   ): Promise<Partial<ResponseOf<"Offboard">>>;
-  /** A message for each that may outlast the revocation of a grant on `prefix`. */
+  /**
+   * Returns warnings about the holdings that may still work after a grant on `prefix` is revoked. A
+   * warning must name a secret through `shown`, which hides the names that the caller may not see.
+   */
   outlasting?(prefix: string, shown: (secretName: string) => string): Promise<readonly string[]>;
 }
 

@@ -31,9 +31,10 @@ interface CacheKeys {
 }
 
 /**
- * A snapshot does not depend on the caller's permissions. It does depend on the region that the
- * request addresses, because a region that stands in for another hides its own secrets from the
- * other region's clients.
+ * Returns the cache key of a snapshot, which holds the records of an environment's secrets. A
+ * snapshot does not depend on the caller's permissions, but it does depend on the region that the
+ * request addresses. For example, if `us-west-2` serves the clients of `us-east-1` after a
+ * failover, it hides its own secrets from requests that are signed for `us-east-1`.
  */
 export function buildSnapshotKey({ caller }: OperationCall, target: Target): string {
   return JSON.stringify([target, caller.principal.signedFor]);

@@ -31,8 +31,9 @@ export interface EffectOptions {
    */
   readonly lists: readonly (readonly string[])[];
   /**
-   * With `peek`, the default, the check for breaks also decrypts values that the caller may not
-   * read. With `skip`, it leaves out the environments that have such values.
+   * Says how the search for variables that would stop resolving treats values that the caller may
+   * not read. With `peek`, the default, the search decrypts those values too. With `skip`, it
+   * leaves out each environment whose folders hold such a value.
    */
   readonly unreadable?: "peek" | "skip";
   /** Says who wrote the batch's values. Pass "proposer" if the caller only reviews them. */
@@ -151,7 +152,8 @@ function recordReads(
   quoted: readonly Link[],
   author: EffectOptions["author"],
 ): void {
-  // If a link does not know its version, the read is reported with an empty version ID.
+  // Each `Link` stands for one quoted secret or JSON key, and `isOpen` says that it was decrypted.
+  // If its version is unknown, the read is reported with an empty version ID.
   const reads = quoted.flatMap(({ name, versionId = "", isOpen }) => {
     const stored = deps.group.view.secret(name);
     if (!isOpen) return [];

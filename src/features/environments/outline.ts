@@ -60,8 +60,9 @@ export class Outline {
   }
 
   /**
-   * Builds the outline of a state. If the target has no definition in that state, its folder is
-   * read as a plain list. A broken variable is tolerated, but a limit throws `ResolveError`.
+   * Builds the outline of a state. If the target has no definition in that state, it is read as a
+   * plain list: a list of folders to which no definition applies. A variable that does not resolve
+   * merely gets no value, but an environment that exceeds a limit throws `ResolveError`.
    */
   static async build(
     state: State,
@@ -143,8 +144,11 @@ export class Outline {
 
   /**
    * Returns whether the link may have a value that the outline did not decrypt, and so may have
-   * unknown references. A secret that was not found normally has no value. A plain list, however,
-   * may refer to any secret outside its folders, where the outline may not have looked.
+   * unknown references. A link that was not decrypted may have a value in two cases:
+   *
+   * 1. The outline found its version, but skipped it, for example for lack of permission.
+   * 2. The outline found no version, but the environment has no definition. Such an environment may
+   *    refer to any secret outside its folders, where the outline may not have looked.
    */
   isWithheld({ isOpen, versionId }: Link): boolean {
     return !isOpen && (versionId !== undefined || !hasDefinition(this.snapshot));

@@ -113,7 +113,10 @@ export class Resolution {
   readonly #rules: Rules;
   readonly #slices: WorkSlices;
   readonly #members: ReadonlyMap<string, SecretRecord>;
-  /** Holds the latest link at each depth of nesting, so that a new link can find its referrer. */
+  /**
+   * Holds the link that was last recorded at each depth of nested references. The evaluator works
+   * depth first, so the link at depth 1 is the value that refers to a new link at depth 2.
+   */
   readonly #path: Link[] = [];
   /** Counts the size that the delivered variables would have as one JSON object. */
   #deliveredBytes = 1;
@@ -194,7 +197,8 @@ export class Resolution {
 
   /** Evaluates a variable, and checks that a program may receive it. Throws `ResolveError`. */
   async deliver(variable: Variable): Promise<string> {
-    // The errors below name the variable. Reading it first denies a caller who may not read it.
+    // Read the value before the checks below, because their errors reveal the variable's name. A
+    // caller who may not read the variable then gets a denial instead of one of those errors.
     const value = this.#readLiteral(variable) ?? (await this.render(variable));
     // This call throws if two secrets have an equal claim to the variable.
     referenceTo(variable);
@@ -306,7 +310,8 @@ export class Resolution {
 
   /**
    * Returns the environment and the source that a denial of this secret should mention. The source
-   * is left out unless it appears in a definition that the caller may see.
+   * is the entry of `include` or `uses` that brings the secret into the environment, such as
+   * `shared/`. It is left out unless it appears in a definition that the caller may see.
    */
   #denialContext(name: string): Resource["readFor"] {
     const { folders } = this.#snapshot;

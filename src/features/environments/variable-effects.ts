@@ -47,8 +47,10 @@ export function compareVariables(before: Outline, after: Outline): Comparison {
     const is = lookUpSide(after, name);
     const change = classifyChange(was, is);
     const allCut = change ? findCutSecrets(was, is) : [];
-    // Losing a rotated login causes an outage at its next rotation, so that loss is reported even
-    // when origins are uncertain. The login itself is often the unreadable object.
+    // `allCut` lists the secrets whose changes would no longer reach the variable. If an unreadable
+    // JSON object makes that list uncertain, only the rotated secrets in it are reported. Those are
+    // reported despite the doubt, because a variable that stops following a rotated login fails at
+    // the next rotation, and because the unreadable object is often that very login.
     const cut = isUncertain ? allCut.filter(({ isRotated }) => isRotated === true) : allCut;
     const staysWith = isUncertain ? [] : findNewlyBypassedOverrides(was, is);
     const deletedInherited = findDeletedInherited(was, is);
@@ -148,8 +150,9 @@ function stillFollows(later: Link, earlier: Link, before: Outline): boolean {
   const { versionId, key } = later.reference;
   const isNewlyPinned = versionId !== undefined && versionId !== earlier.reference.versionId;
   if (isNewlyPinned) return false;
-  // Any key of the same secret is enough, except for a rotated password: a URL that keeps
-  // `db#username` but drops `db#password` stops working at the next rotation.
+  // A variable normally still follows a secret if it refers to any key of that secret. But if it
+  // referred to a rotated password, it must keep that key or the whole secret. For example, a URL
+  // that keeps `db#username` but drops `db#password` stops working at the next rotation.
   const wasRotatedPassword =
     earlier.reference.key === "password" && hasRotation(before, earlier.name);
   return !wasRotatedPassword || key === undefined || key === "password";

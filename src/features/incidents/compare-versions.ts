@@ -1,5 +1,5 @@
-// CompareVersions and FindCopies tell a client whether a value that a leaver saw is still in use.
-// Neither returns a value.
+// CompareVersions and FindCopies report whether a value that a leaver saw is still in use. A leaver
+// is a person who is being offboarded. Neither operation returns a value.
 //
 // CompareVersions compares a version with what its own secret holds now. It also returns a keyed
 // digest of each part of the version, such as the password in `shop/dev/DB_URL`. The client passes
@@ -102,14 +102,17 @@ interface Seen {
 /**
  * Returns whether the secret still holds what was in the seen version.
  *
- * A failover or a restore may have lost that version. It probably had much in common with the
- * version before it, so that one is compared instead. If the earlier version is still in use, the
- * result is "unknown".
+ * A failover or a restore may have lost the seen version. This function then compares the newest
+ * stored version that existed at `seenDate`, because the two probably had much in common. If a
+ * sensitive part of that substitute is still in use, the result is "unknown", because the lost
+ * version may or may not have had the same part.
  */
 function compareSeenVersion(call: OperationCall, secret: SecretRecord, seen: Seen): VersionState {
   const { versionId, seenDate } = seen;
   const compare = (id: string): VersionState => {
-    // Reporting shared runs of text would let a caller who may not read guess a value piecemeal.
+    // "parts" compares only whole parts, such as a password. "parts and runs" also detects a
+    // substring that both values contain. Only a caller who may read both values gets that
+    // comparison, because a writer could use it to guess a value one byte at a time.
     const isReadable = mayRead(call, secret, id) && mayRead(call, secret);
     return versionState(call.deps, secret, id, isReadable ? "parts and runs" : "parts");
   };

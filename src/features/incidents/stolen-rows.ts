@@ -1,5 +1,6 @@
-// Builds this region's rows of a theft's checklist, for ListExposures. A secret has a row if the
-// thief can read one of its versions, or if it now holds a value that was stolen from another.
+// Builds this region's rows of the checklist that ListExposures returns after a theft of Holdfast's
+// data and keys. A secret has a row if the thief can read one of its versions, or if it now holds a
+// value that was stolen from another secret. A row is open while the operator must act on it.
 //
 // Overwriting or deleting a secret does not revoke the stolen credential, so neither removes the
 // row. If `shop/prod/STRIPE_KEY` is deleted permanently, its row stays open as "replaced". This
@@ -123,7 +124,9 @@ export class StolenRows {
     if (wasProposed) evidence.push({ isProposed: true });
     const storedVersions = hasStoredValue(secret) ? secret.versions : [];
     for (const [id, { createdAt }] of storedVersions) {
-      // A background job may still be writing the records, so a version's age counts too.
+      // The background job that records the stolen versions may not have finished. A version
+      // without a record therefore counts as stolen too, if it existed at the time of the theft and
+      // the stolen keys reveal its secret.
       const predatesTheft = createdAt <= this.#stolenAt && wasRevealed(view, secret);
       const isRecorded = unmatched.delete(stolenNameId(name, id));
       if (isRecorded || predatesTheft) evidence.push(await this.#evidence.read(name, id, secret));
@@ -138,7 +141,9 @@ function judgeOpen(open: readonly Evidence[], { isUnverified }: Found): Judgemen
   if (open.some(({ isProposed }) => isProposed)) {
     return { state: "in-use", why: `${proposedReason}, which was not compared` };
   }
-  // If these versions only refer to rotated logins, the row closes with the rows of those logins.
+  // A version such as `{{holdfast:./LOGIN#password}}` has no credential of its own, but refers to a
+  // rotated login. If every version in `open` is of that kind, the row names those logins, and the
+  // checklist closes the row as soon as their rows are closed.
   const hasOnlyReferences = open.every((each) => each.logins?.length);
   const logins = hasOnlyReferences ? [...new Set(open.flatMap((each) => each.logins ?? []))] : [];
   if (open.some(({ isCurrent }) => isCurrent)) {

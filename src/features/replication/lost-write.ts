@@ -1,5 +1,6 @@
 // Plans the creation or the update that restores a secret's lost state, which is the secret as it
-// was before a failover replaced it.
+// was before a failover replaced it. The unreplicated writes that were retained after the failover
+// are called orphans, and restoring them is called an adoption.
 //
 // Labels get a three-way merge, as in Git. The base is the "fork", the last state that both
 // regions had, and the plan changes only the labels that the lost writes changed. For example, a
@@ -19,7 +20,7 @@ import { tagsOf } from "./undone-settings.ts";
 
 interface Merge {
   readonly lost: LostState;
-  /** The present secret is the one that has the name now. */
+  /** This is the secret that now exists under the lost secret's name, if there is one. */
   readonly present: SecretRecord | undefined;
   readonly isChangedSince: boolean;
   /** Maps each label to its version ID at the fork. It is empty if there is no common past. */
@@ -61,7 +62,8 @@ export function planWrite(view: StateView, merge: Merge): AdoptionPlan {
 
 /**
  * Repeats what the lost writes did to each label, and adds the orphaned versions that those labels
- * need. AWSPREVIOUS is skipped, because the batch moves that label to the value that it replaces.
+ * need. AWSPREVIOUS is skipped: when the adoption moves AWSCURRENT, the version that was current
+ * until then gets AWSPREVIOUS automatically.
  */
 function planLabels({ lost: { record, values }, present, labelsAtFork }: Merge) {
   const moves: LabelMove[] = [];

@@ -7,8 +7,9 @@
 // 3. It resolves the environments around each occurrence, to learn where the password is used.
 //    For example, `job/DB_PASSWORD` is a copy if `job/DB_HOST` names the rotated login's server.
 //
-// If users alternate, the third phase also finds fixed users: logins that get the password by
-// reference, but spell out the user `app`, which the next rotation changes to `app_clone`.
+// Some rotations alternate between two database users, such as `app` and `app_clone`. For those,
+// the third phase also finds logins with a fixed user. Such a login gets its password by reference,
+// but has `app` as literal text, so the next rotation would give it the password of `app_clone`.
 //
 // The search uses only values that the caller may read. If it reaches a limit on time or memory,
 // it reports that copies may have been missed.
@@ -85,7 +86,10 @@ class CopySearch {
   readonly #rotatedFolder: string;
   /** The occurrences of the credential, keyed by location. */
   readonly #occurrences = new Map<string, Occurrence>();
-  /** Records whether the logins that use each location's password are for the rotated account. */
+  /**
+   * Maps a location to what the third phase learned about each login that takes its password from
+   * there: whether the login is for the same database account as the rotated secret.
+   */
   readonly #matches = new Map<string, Set<AccountMatch>>();
   /** The locations of user names that would not follow a rotation. */
   readonly #fixedUsers = new Set<string>();
@@ -129,9 +133,13 @@ class CopySearch {
 
   /**
    * The report is cut off at a limit, so the most important findings must sort first. The verdicts
-   * sort alphabetically: fails, untried, works. Within a verdict, copies in other folders come
-   * first, because a rotation set-up does not convert them. Next are the rotated secret's own
-   * fields, and then the rest of its folder. A finding without `copy` counts as in the root folder.
+   * sort alphabetically: fails, untried, works. Within a verdict, the order is:
+   *
+   * 1. Copies in other folders, because a rotation set-up does not replace those with references.
+   * 2. Copies in the rotated secret's own fields.
+   * 3. Copies in the rest of the rotated secret's folder.
+   *
+   * A finding without `copy` sorts like a copy in a secret whose name has no folder.
    */
   #sortKey({ verdict, copy = "" }: CopyFinding): string {
     if (!this.#isInSameFolder(copy)) return `${verdict} 1`;
@@ -239,8 +247,9 @@ class CopySearch {
     if (sources.password.includes(`${name}#password`)) {
       return !sources.user.includes(`${name}#username`);
     }
-    // A rotation set-up runs this search before it makes the variables of the login's folder refer
-    // to the login. So assume that a user or a password from that folder will follow rotations.
+    // A rotation set-up replaces the users and passwords in the rotated secret's folder with
+    // references to that secret, but it runs this search first. The search therefore assumes that a
+    // user or a password from that folder will follow rotations, even if it is still literal text.
     const passwordWillFollow = sources.password.some((location) => this.#isInSameFolder(location));
     const userWillFollow = sources.user.some((location) => {
       const holdsOnlyPassword = this.#occurrences.get(location)?.mentionsUser === false;

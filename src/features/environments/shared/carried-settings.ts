@@ -48,7 +48,8 @@ export async function commonProtection(
 }
 
 /**
- * Returns all tags except the one that marks a setting, which the planner sets for each new value.
+ * Returns all tags except `plainTag`, which marks a value as a setting, and so as not sensitive.
+ * That tag is not copied, because planned-folder.ts decides on it for each new value.
  */
 function tagsToCarry({ tags }: DescribeSecretResponse): Tag[] {
   return tags?.filter(({ key }) => key !== plainTag) ?? [];

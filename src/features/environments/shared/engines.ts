@@ -2,8 +2,9 @@
 // database login. For example, both `postgresql` and the port 5432 suggest the engine `postgres`.
 
 /**
- * Each key is the prefix of the names of that engine's built-in functions. `aliases` matches what
- * URLs and frameworks call the engine, and `port` is its default port.
+ * Each key names an engine as its built-in rotation functions do: `postgres` is the prefix of
+ * `postgres-single-user`. `aliases` matches what URLs and frameworks call the engine, and `port` is
+ * its default port.
  */
 const engines = {
   postgres: { aliases: /^(?:postgres|postgis|pg|psql)/, port: 5432 },

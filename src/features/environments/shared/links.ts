@@ -106,8 +106,9 @@ export function createRenderer(
   evaluator.binding = bindingOf(folders, variablesOf(folders));
   const hasDefinition = evaluator.binding !== undefined;
 
-  // An environment with a definition does not list subfolders that are environments themselves. A
-  // secret in a subfolder may therefore exist even though it is not listed.
+  // Returns whether `folders` would contain the secret if it existed. When the server lists an
+  // environment with a definition, it leaves out subfolders that are environments themselves. So
+  // `shop/prod/worker/KEY` may exist even though the listing of `shop/prod/` lacks it.
   const wouldBeListed = (name: string): boolean =>
     folders.some(({ prefix }) =>
       hasDefinition ? folderOf(name) === prefix : name.startsWith(prefix),

@@ -122,8 +122,9 @@ export async function planFirstDefinitions(
 }
 
 /**
- * Returns the definition `before` with the entries of `added`. Each added folder goes to the end of
- * `include`, and the folders that it includes itself are placed before it.
+ * Returns the definition `before`, extended with the entries of `added`. Each added folder goes to
+ * the end of `include`, after the folders that its own definition includes. For example, if
+ * `shop/staging/` includes `shared/`, adding it to an empty list gives `shared/, shop/staging/`.
  */
 export async function extendDefinition(
   { client, home }: DefinitionSubject,
@@ -232,9 +233,11 @@ function parentFolder(folder: string): string {
 }
 
 /**
- * Warns of two things that a change of `include` does not do. Removing an environment from the list
- * does not remove the folders that were added along with it. Also, the environments that include
- * this one keep their copies of its old list.
+ * Warns of two things that a change of `include` does not do. Suppose that `shop/staging/` includes
+ * `shared/`, and that a preview therefore lists both folders.
+ *
+ * 1. If the preview stops including `shop/staging/`, it still includes `shared/`.
+ * 2. If `shop/staging/` changes its own list, the preview's list stays as it was.
  */
 async function warnOfCopiedIncludes(
   { client, home, definition }: DefinitionSubject,

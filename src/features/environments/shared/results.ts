@@ -67,8 +67,9 @@ export function resultsOf(
       graph.add(need);
     });
     const sources = graph.reachableFrom(origin);
-    // A hidden secret could be the real target of a relative reference. It could also win over a
-    // variable whose name is derived, as `DB_HOST` wins over `db#host`.
+    // A hidden secret is one that the listing omits because the caller may not see it. It could be
+    // the real target of a relative reference. It could also override a variable whose secret has
+    // another name: a hidden secret `DB_HOST` would supply DB_HOST in place of `db#host`.
     const mayDependOnHidden =
       hasDefinition && hasHiddenSecrets && (sources.length > 1 || !variable.isOwn);
     const isDoubtful =

@@ -1,15 +1,15 @@
 // Tracks which audit records a report could not read, so that missing records are never mistaken
 // for a period in which nothing happened.
 //
-// For example, node n2 reports that it has deleted its records up to 1 March. The report then has a
-// gap, and claims to be complete only from 1 March. If the operator supplies an archive with the
-// deleted records of n2, the gap closes.
+// A period for which records are missing is called a gap. For example, node n2 has deleted its
+// records up to 1 March. The report then has a gap, and claims to be complete only from 1 March. If
+// the operator supplies an archive with the deleted records of n2, the gap closes.
 import type { SummarizeAuditResponse } from "../../../generated/public-contract.ts";
 import type { Acceptance } from "./acceptance.ts";
 import type { ArchivedLog } from "../../../contract/audit-activity.ts";
 import { describeGap, type Gap } from "../../../contract/audit-gaps.ts";
 
-/** If a gap remains although an archive was read, its reason selects the advice to the operator. */
+/** Maps the `reason` of a gap to the advice that is shown if no archive has closed the gap. */
 const remedies: Readonly<Record<string, string>> = {
   rebuilt: "Check yourself that the archives cover every former node",
   unfinished: "Check yourself that --archive names the node's final audit directory",
@@ -77,8 +77,9 @@ export class Coverage {
 function coversGap(log: ArchivedLog, gap: Gap): boolean {
   // A rebuilt region does not know its former nodes, so no archive is provably complete.
   if (gap.reason === "rebuilt") return false;
-  // Damage lies within the part of a log that the node has read, and the archive's reader skips
-  // that part.
+  // To avoid counting a record twice, summarize-archive.ts stops at the first record that the node
+  // itself has counted. Damaged records come after that point, so their archived copies are never
+  // counted.
   if (gap.reason === "damage") return false;
   const isSameSource =
     gap.region === log.region && (gap.nodeId === "" || gap.nodeId === log.nodeId);

@@ -1,5 +1,6 @@
-// Gives each version that a leaver has seen its state on the checklist, from what all regions say
-// about the version. Each copy in another secret becomes an item too.
+// Builds the items of the checklist for a leaver, a person who is being offboarded. Each version
+// that the leaver has seen becomes an item, whose state depends on what all regions report about
+// that version. If another secret holds a copy of what the leaver saw, it becomes an item too.
 //
 // A version is "retired" only on evidence that its credential no longer works. Without such
 // evidence it is "in-use" if any region still uses it, and otherwise "replaced". For example, an
@@ -72,8 +73,12 @@ function judgeSighting(
 }
 
 /**
- * The search for copies also matches the secrets that the leaver read. Such a match is skipped if
- * its version already has an item, or if it only repeats that the secret is still in use.
+ * Returns the items for the copies. The search for copies also finds the originals that the leaver
+ * saw, so this function skips two kinds of match:
+ *
+ * 1. The matching version already has an item in `seenItems`.
+ * 2. The match is in the very secret where the leaver saw the value, and that secret already has an
+ *    "in-use" item.
  */
 function judgeCopies(
   copies: readonly Exposure[],
@@ -189,8 +194,9 @@ function describeDoubt({ evidence, isUnverified, state, region }: Compared): str
 }
 
 /**
- * Returns the IDs of the tokens that the nearest region has created. If the search fails, the list
- * is short, which is safe: the rows of the missing tokens stay open.
+ * Returns the IDs of the tokens that the nearest region has created, according to its audit log. If
+ * the search fails, the list is incomplete. That is safe, because a token that is not in the list
+ * never counts as deleted, and so remains on the checklist for the operator to check.
  */
 async function fetchIssuedTokenIds(inquiry: Inquiry): Promise<readonly string[]> {
   const ids: string[] = [];

@@ -1,5 +1,6 @@
-// Starts the rotations that `access offboard --rotate` requests. A rotation is not started if its
-// database has moved, or if it would fail without the leaver's access. The report then has a gap.
+// Starts the rotations that `access offboard --rotate` requests for the secrets known to a leaver,
+// the person who is being offboarded. A rotation is not started if its database has moved, or if it
+// would fail without the leaver's access. The report then says why, and counts as incomplete.
 //
 // With alternating users or Redis, two passwords work at a time, so the secret is rotated twice.
 // Suppose that the leaver knows the password of `app`. The first rotation switches the secret to
@@ -84,9 +85,9 @@ async function startRotations(
 }
 
 /**
- * Adds a gap and returns true if the database has moved to another address, or if the region cannot
- * say. A rotation would change the password only at the old server, and so lock programs out of the
- * new one.
+ * Adds a problem to the report and returns true if the database has moved to another address, or if
+ * the call that checks for a move fails. After a move, a rotation would change the password only at
+ * the old server, and so lock applications out of the new one.
  */
 async function reportIfMoved(
   inquiry: Inquiry,
@@ -107,8 +108,9 @@ async function reportIfMoved(
 }
 
 /**
- * Returns why a rotation that runs as the leaver may fail, or undefined if it can start. A failed
- * rotation would stay unfinished, and keep the operator from taking the rotation over.
+ * Checks a rotation that runs with the leaver's permissions. Returns why it may fail, or undefined
+ * if it can start. A failed rotation would stay unfinished, which would keep the operator from
+ * configuring the rotation to run with the operator's own permissions.
  */
 async function findObstacle(
   inquiry: Inquiry,

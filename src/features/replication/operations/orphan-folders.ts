@@ -1,5 +1,6 @@
-// Selects orphans by prefix, and discards such a selection. orphan-batch.ts adopts one. An orphan
-// is an unreplicated write that was retained after a failover.
+// An orphan is an unreplicated write that was retained after a failover. This file selects orphans
+// by prefix, and can discard the selected orphans. orphan-batch.ts uses the same selection to adopt
+// orphans, which means to apply their writes after all.
 //
 // ListOrphans shows orphans in groups, usually one for each environment, and an operator decides on
 // each group. A prefix therefore never selects a group that is nested under it: `shop/` selects the

@@ -34,8 +34,9 @@ function summarizeGroup(prefix: string, orphans: readonly OrphanEntry[]): string
 }
 
 /**
- * Returns the names of the secrets in which an adoption would replace a later change. The server
- * rejects the adoption unless the request lists each of them in `forced`.
+ * Returns the names of the secrets that have changed since their writes were lost. Adopting the
+ * orphans, which means applying the lost writes, would overwrite those later changes. The server
+ * therefore rejects the adoption unless the request lists each of these names in `forced`.
  */
 export function changedSince(
   changes: readonly Partial<Record<keyof AdoptedChange, unknown>>[],

@@ -176,8 +176,10 @@ function cutIntoPieces(before: Evaluation, { value, secret }: Variable): Piece[]
 /**
  * Returns the reference that replaces a user or a password, with the filter `|url` where needed.
  *
- * Drivers decode percent escapes before the `@` of a URL, so that part always gets the filter. Some
- * drivers do not decode a URL's query, so a query gets the filter only if its text stays the same.
+ * The filter percent-encodes the value. Drivers decode percent escapes before the `@` of a URL, so
+ * a reference there always gets the filter. Some drivers do not decode a URL's query, so a
+ * reference in a query gets the filter only if that reproduces the present text. For example, the
+ * password `a/b` gets the filter if the query has `a%2Fb`, but not if it has `a/b`.
  */
 function formatReference(before: Evaluation, replacement: Replacement, loginName: string): string {
   const { variable, start, end, value, urlPart, part } = replacement;

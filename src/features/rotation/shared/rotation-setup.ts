@@ -58,7 +58,11 @@ export interface RotationPlan {
   readonly loginChanges: readonly SecretChange[];
   /** The changes that make the variables refer to the login's secret. */
   readonly variableChanges: readonly SecretChange[];
-  /** A reference to the chosen variable. Messages suggest it as the replacement for a copy. */
+  /**
+   * This refers to the variable for which the operator requested the set-up, for example
+   * `{{holdfast:shop/prod/DB_URL}}`. If another secret holds a copy of the password, a message
+   * suggests this reference as the replacement.
+   */
   readonly reference: string;
   /** Whether the database has other addresses, such as a connection pooler's. */
   readonly hasAliases: boolean;
@@ -66,13 +70,17 @@ export interface RotationPlan {
   readonly accepted: readonly string[];
   /** Whether the login had a rotation before this set-up. */
   readonly isRotated: boolean;
-  /** `loginChanges` without `sameServer`, as a fallback if Holdfast cannot reach a pooler. */
+  /**
+   * This is `loginChanges` without the field `sameServer`, which lists the database's other
+   * addresses. The set-up falls back on it if Holdfast cannot log in at one of those addresses.
+   */
   readonly withoutAddresses: readonly SecretChange[] | undefined;
   /** The change that reverts `loginChanges`. */
   readonly undo: SecretChange;
   /**
-   * The secrets whose logins the plan has already checked. The server searches for copies before
-   * the variables are converted, so the set-up ignores what it reports about these secrets.
+   * Names the secrets whose logins the plan has already checked. The server searches for copies of
+   * the password before the variables are converted, so it may still find the password in these
+   * secrets. The set-up ignores those findings.
    */
   readonly explained: ReadonlySet<string>;
 }

@@ -116,8 +116,9 @@ async function tryToRestore(
   pending: string,
   current: Login,
 ): Promise<boolean> {
-  // `isAccountProven` is set after a failover or a restore from backup. Either can bring back a
-  // password that had been replaced because it leaked, so the database must not get it again.
+  // `isAccountProven` means that the secret's current value dates from before a failover or a
+  // restore from backup. Either event may have lost a rotation that replaced this password because
+  // it had leaked. The database must therefore not get the old password again.
   if (call.isAccountProven === true) return false;
   try {
     await strategy.restore?.(call, pending, current);
@@ -133,8 +134,9 @@ async function tryToRestore(
 }
 
 /**
- * Logs in at each alias, and returns the error of the first one that keeps failing. A failed login
- * is retried after the next of `pausesMs`. Each pause is used once, however many aliases there are.
+ * Logs in at each alias, and returns the error of the first one that keeps failing. Each entry of
+ * `pausesMs` allows one retry after that pause, and all aliases draw on the same list. For example,
+ * if there are three pauses and the first alias needs two retries, one retry is left for the rest.
  */
 function tryAliases(
   call: CheckCall,
