@@ -2,8 +2,8 @@
 // together and all their reads ran at once, each read would get a small part of the thread, and
 // all would miss their deadlines.
 //
-// The other reads wait in one queue for each principal, and the queues take turns. If role A has
-// three waiting reads and role B then adds one, they start in the order A, B, A, A.
+// Reads beyond the limit wait in one queue for each principal, and the queues take turns. If role A
+// has three waiting reads and role B then adds one, the reads start in the order A, B, A, A.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Clock } from "../../base/clock.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -44,8 +44,8 @@ export class Admission {
     if (mustWait) await this.#wait(caller, admissionLimits.bytesPerRead + requestBytes);
     else this.running += 1;
     try {
-      // Waiting reads often find their response in the cache by now, and so never pause. Yield to
-      // the event loop, or a long queue of them would block every other call.
+      // A read that has waited often finds its response in the cache, and finishes without any I/O.
+      // Yield to the event loop first, or a long queue of such reads would block every other call.
       if (mustWait) await nextTurn();
       if (caller.signal?.aborted === true || this.#clock.monotonicMs() >= caller.deadlineMs) {
         throw refuseCall("timed_out", {});

@@ -3,6 +3,9 @@
 // This file also detects a database that has moved. Suppose that DB_URL takes its password from
 // the secret DB_LOGIN, whose host is `old-db`, and an operator points DB_URL at `new-db`. The next
 // rotation would change the password at `old-db`, and give DB_URL a password that `new-db` rejects.
+//
+// The input is an `Outline`, the graph of the environment's variables and references. A `Link` is
+// one node of that graph: a secret, or one of its JSON keys.
 import { jsonFields, jsonIfAny } from "../../base/json-object.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { endpointsIn, type Endpoint } from "../../contract/login-grammar.ts";
@@ -55,7 +58,10 @@ function referenceChain(outline: Outline, span: VariableSpan | undefined): Link[
 export interface AddressMismatch {
   /** The message names the variable and the login. It quotes no value, and has no full stop. */
   readonly sentence: string;
-  /** The stored values that the password is built from. The message reveals what they refer to. */
+  /**
+   * Lists the stored values that the password is built from. By naming the login, the message
+   * reveals a reference inside these values, so code that returns it must audit them as read.
+   */
   readonly quoted: readonly Link[];
 }
 
@@ -85,7 +91,10 @@ function followsRotations({ reference }: Link): boolean {
   return reference.key === "password" && reference.versionId === undefined;
 }
 
-/** Whether all `endpoints` differ from the stored login's address and from its `sameServer`. */
+/**
+ * Returns whether none of `endpoints` is an address of the stored login. Its addresses are its host
+ * and the entries of its field `sameServer`, which lists connection poolers and replicas.
+ */
 function connectsElsewhere(endpoints: readonly Endpoint[], storedLogin: string): boolean {
   const account = storedAccount(storedLogin);
   if (account === undefined || endpoints.length === 0) return false;

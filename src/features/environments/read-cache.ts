@@ -1,8 +1,9 @@
 // The storage behind the cache of environments. cached-reads.ts decides what to store.
 //
-// An entry is never returned after one of its sources has changed. Nothing notifies the cache of a
-// write: instead, each lookup asks the store whether the entry's sources have changed. Responses
-// contain secret values, so they are held encrypted, and sealing the node wipes the whole cache.
+// An entry's sources are the folders and secrets that it was built from. The cache never returns an
+// entry after one of its sources has changed. Nothing notifies the cache of a write: instead, each
+// lookup checks the entry's sources in the store. Responses contain secret values, so they are held
+// encrypted, and sealing the node wipes the whole cache.
 import { Deserializer, Serializer } from "node:v8";
 import { LruCache } from "../../base/lru-cache.ts";
 import { Plaintext } from "../../base/plaintext.ts";
@@ -22,7 +23,10 @@ export interface Validity {
   readonly sources: readonly string[];
 }
 
-/** An entry holds a snapshot, or a list of condition keys, or a response with its reads. */
+/**
+ * An entry holds one of three things: a snapshot of the records of an environment's secrets, a list
+ * of condition keys, or an encrypted response together with its `reads`.
+ */
 interface Content {
   readonly snapshot?: Snapshot;
   /** Names the condition keys, such as `aws:SourceIp`, that policies consulted during a read. */
@@ -104,7 +108,10 @@ function estimateBytes({ snapshot, conditionKeys = [], encrypted, reads = [] }: 
   return snapshot === undefined ? bytes : bytes + estimateSnapshotBytes(snapshot);
 }
 
-/** Counts every record, because a snapshot keeps it in memory after the store has evicted it. */
+/**
+ * Estimates the memory that a snapshot needs. Each secret's record counts in full, because the
+ * snapshot keeps the record in memory even after the store has evicted it from its own cache.
+ */
 function estimateSnapshotBytes({ folders, used, nestedDefinitions }: Snapshot): number {
   const secrets = [
     ...folders.flatMap((each) => [each.definedBy, ...each.members]),

@@ -1,6 +1,8 @@
-// Authorizes and decrypts the versions that a snapshot names. A version never changes, so a read
-// may take many turns of the event loop and still return the values of one state. If a version has
-// been removed meanwhile, this file throws `records_changed`, and the read takes a new snapshot.
+// Authorizes and decrypts the values for a read of an environment. The read starts from a snapshot,
+// which holds the records of the environment's secrets from one state of the store, without values.
+// A version never changes, so the read may take many turns of the event loop and still return the
+// values of that state. If a version has been removed meanwhile, this file throws
+// `records_changed`, and the read takes a new snapshot.
 //
 // Authorizing (`mayRead`), decrypting (`open`) and auditing (`recordReads`) are separate steps,
 // because the server also decrypts values for its own checks, without returning them.
@@ -49,8 +51,8 @@ export function isDescribable(call: OperationCall, secret: SecretRecord): boolea
 }
 
 /**
- * The read as a whole exceeds a limit. Code that tolerates the `ResolveError` of a single variable
- * should not mistake this error for one.
+ * The read as a whole exceeds a limit. Code that catches a variable's `ResolveError` in order to
+ * continue with the next variable must rethrow this subclass.
  */
 export class ReadLimitError extends ResolveError {}
 
@@ -189,7 +191,8 @@ export function toRead(
   named: string,
 ): readonly Permission[] {
   const { name, arn } = captured;
-  // The resource policy comes from the present state, so use the present record with it.
+  // Authorization reads the secret's resource policy from the store, not from the snapshot. Read
+  // the secret's record from the store too, so that the policy and the record belong together.
   const secret = call.deps.group.view.secret(name);
   if (secret?.arn !== arn) throw refuseCall("records_changed", {});
   const versionId = findVersionId(captured, version);

@@ -1,4 +1,4 @@
-// Implements the steps in which granting and revoking differ for a share.
+// Validates a share before it is granted, and warns of the effects of granting or revoking it.
 //
 // A share such as `holdfast access grant readers/shop/prod/ read shared/prod/` opens its source,
 // `shared/prod/`, to everyone who has a grant on `shop/prod/`. That can reach further than the
@@ -29,7 +29,10 @@ import { maySeeGrant } from "./given-grants.ts";
 import { listSourcesByEnvironment } from "./missing-sources.ts";
 import { holderName } from "../../core/services/access/holder-names.ts";
 
-/** `readersOf` is the readers' folder, and `prefix` is the source in its stored form. */
+/**
+ * A share opens the source `prefix` to everyone who has a grant on the folder `readersOf`. `prefix`
+ * has the form in which grants are stored: `shared/` for a folder, or `shared/db$` for one secret.
+ */
 type ShareScope = Pick<Share, "readersOf" | "prefix">;
 
 /**
@@ -147,7 +150,8 @@ export async function unshareWarnings(
       `You may not see the environments in ${readersOf}, which may need ${source}. To undo this: ${undo}`,
     );
   }
-  // A share that the caller has only lowered is among the remaining ones, and needs no warning.
+  // If the caller lowered the share from `read` to `list`, that share is still in `remaining`. The
+  // caller meant to keep it, so do not warn that it stays.
   const others = remaining.filter((each) => each.readersOf !== readersOf || each.prefix !== prefix);
   return [...warnings, ...others.map((each) => describeRemaining(call, each, prefix))];
 }

@@ -1,5 +1,9 @@
-// These types describe how one secret's orphans are adopted. lost-state.ts makes the plan, and
-// operations/orphan-batch.ts carries it out.
+// An orphan is a write that a failover or a restore has lost, and that the region retains until an
+// operator adopts or discards it. To adopt an orphan is to apply the lost write again.
+//
+// These types describe the plan for one secret: either all of its orphans are adopted, in at most
+// one change, or all of them stay. lost-state.ts makes the plan, and operations/orphan-batch.ts
+// carries it out.
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import type { Change } from "../../core/services/secrets/batch-steps.ts";
 import type { Orphan } from "../../generated/record-types.ts";
@@ -24,9 +28,15 @@ export interface AdoptionPlan {
   readonly change?: Change;
   /** The adoption decrypts these orphans, and adds each as a version with the given labels. */
   readonly versions?: readonly ValueOrphan[];
-  /** If true, the change would replace a later one, so the caller must force it. */
+  /**
+   * This is true if the secret has had another change that the lost state does not include. The
+   * adoption would overwrite that change, so the caller must list the secret in `forced`.
+   */
   readonly isChangedSince?: boolean;
-  /** The lost policy named the principals that have these unique IDs. */
+  /**
+   * Lists the unique IDs of the principals that the lost resource policy named. The adoption fails
+   * if a name in that policy now belongs to a principal with another ID.
+   */
   readonly principals?: readonly string[] | undefined;
   readonly warnings?: readonly string[];
   /** An obstacle completes the message "NAME is left out, because …". The orphans then stay. */

@@ -1,4 +1,6 @@
-// Judges the occurrences of a credential that remaining-copies.ts finds, and words the findings.
+// Decides whether each occurrence of a credential that remaining-copies.ts finds is a copy, and
+// writes the finding for the rotation check. A copy holds the rotated credential itself instead of
+// a reference to it, and so stops working after a rotation.
 //
 // An equal password is not always a copy. If the rotated login is `app` at the host `db`, then
 // postgres://app:PASSWORD@db/shop is a copy and fails the check. The same URL with the host
@@ -87,7 +89,9 @@ export function judgeOccurrence(
 ): CopyFinding {
   const { secretName, isCurrent, isInSameFolder, mentionsHost, mentionsUser } = occurrence;
   if (matches.has("other") && !matches.has("same")) {
-    // The current password gets a warning, because the other server may be a pooler or a replica.
+    // What looks like another server may be a connection pooler or a replica of the rotated
+    // database, where a rotation would break this login. If the login has the current password, the
+    // finding is therefore a warning, which has the verdict `untried`.
     const sentence = `${location} has the same password for another server or user, and will keep it.`;
     return isCurrent
       ? { verdict: "untried", copy: secretName, sentence }

@@ -21,8 +21,9 @@ export function standbysOf(view: StateView, secret: SecretRecord): readonly stri
   const isPrimaryByFailover = grantedBy === home;
   return copyRegions(secret)
     .filter(({ region, answered }) => {
-      // Skip a new replica that has not yet acknowledged the secret. If the secret has had another
-      // primary, no replica counts as new, because it may have got the secret from that primary.
+      // A region that never received the secret cannot have taken it over, so skip a replica that
+      // has not yet acknowledged the secret. This applies only if the secret has never had another
+      // primary, because a former primary may have sent the secret to that replica.
       const isNew = answered === undefined && lineage.length === 0;
       // After a failover, skip a former primary until it has acknowledged the failover. It is
       // probably down, and rotations would otherwise wait for the whole outage.

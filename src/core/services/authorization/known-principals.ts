@@ -1,4 +1,11 @@
-// The region's access records for authorization, cached and with their policies compiled.
+// Looks up the records that authorization needs, such as principals, credentials and grants, and
+// compiles their policies. Most results are cached, but the cache never returns a result after this
+// node has applied a change to a record that the result was built from. For example, once a policy
+// is detached from a group, the next lookup of each member lacks that policy.
+//
+// A person is someone who authenticates through an identity provider, and is identified by the
+// provider's issuer and subject. An address is a person's email address. A share opens a folder or
+// a secret to everyone who has a grant on another folder (see shares.ts).
 import { compilePolicy, type CompiledPolicy } from "../../access/compiled-policy.ts";
 import type { AttachedPolicy } from "../../access/decide.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
@@ -64,7 +71,7 @@ export interface KnownPrincipal {
   /** Its inline and attached policies, and those of its groups. */
   readonly identity: readonly AttachedPolicy[];
   readonly boundary: AttachedPolicy | undefined;
-  /** Its own and those of its groups, expired ones included. */
+  /** Lists the grants of the principal and of its groups, including expired grants. */
   readonly grants: readonly GrantedPolicy[];
 }
 
@@ -103,10 +110,16 @@ export class KnownPrincipals {
   readonly #isOnHold: Cached<boolean>;
   readonly #sharedCas: Cached<SharedCas>;
   readonly #sessionKey: Cached<SessionKey | undefined>;
-  /** By their text, so they outlive a change of their record. */
+  /**
+   * Holds the compiled policies, keyed by a policy's text or a grant's terms. A change to another
+   * part of the record, such as a user's tags, therefore does not compile the policy again.
+   */
   readonly #compiled = new LruCache<string, CompiledPolicy>(maxCompiledPolicies);
 
-  /** The subjects that this node has seen, and not had recorded, by the ID of their address. */
+  /**
+   * Maps the ID of a verified email address to its owner's subject. The entries come from sign-ins
+   * that this node has seen, but that are not yet stored in the region's records.
+   */
   readonly unrecordedOwners = new Map<string, string>();
 
   constructor(view: () => RecordsView) {
@@ -139,7 +152,10 @@ export class KnownPrincipals {
     });
   }
 
-  /** For a prediction: see `Principal.memberOf`. */
+  /**
+   * Returns a made-up user who belongs to `group` and has no other permissions. Callers use it to
+   * predict what a member of the group may do.
+   */
   memberOf(group: string): KnownPrincipal {
     const lists = { tags: [], policies: [], attachedPolicies: [], accessKeys: [], tokens: [] };
     const record = { kind: "user", name: "", arn: "", uniqueId: "", createdAt: 0, disabled: false };
@@ -171,8 +187,8 @@ export class KnownPrincipals {
   }
 
   /**
-   * Returns the shares whose readers are in the same top-level folder as `prefix`, even expired
-   * ones. For `shop/prod/`, it returns the shares with the readers of any folder in `shop/`.
+   * Returns the shares, including expired ones, that give access to the readers of any folder under
+   * the same top-level folder as `prefix`. For `shop/prod/`, that top-level folder is `shop/`.
    */
   sharesNear(prefix: string): readonly Share[] {
     const folder = firstSegment(withoutExceptions(prefix));
@@ -206,7 +222,10 @@ export class KnownPrincipals {
     return found && this.identityProvider(found.provider);
   }
 
-  /** Looks up an OIDC provider by its issuer without the scheme, as a person or an ARN has it. */
+  /**
+   * Looks up an OIDC provider by an issuer that lacks `https://` or `http://`. An issuer is written
+   * that way in a person's ID and in an ARN.
+   */
   identityProviderAt(issuer: string): IdentityProvider | undefined {
     return (
       this.identityProviderOf(`https://${issuer}`) ?? this.identityProviderOf(`http://${issuer}`)
@@ -239,7 +258,9 @@ export class KnownPrincipals {
     const { provider, names, hasRecordedGroups } = person.signOn;
     const key = JSON.stringify([person.issuer, person.subject, provider, names, hasRecordedGroups]);
     return this.#signOnGrants(key, (view) => {
-      // A region that was cut off may have granted a request while the person was offboarded.
+      // A region that had not yet learned of the person's offboarding may have approved an access
+      // request of theirs. That grant must not take effect when the person is reinstated, so a
+      // requested grant is ignored if it is older than the reinstatement.
       const id = personId({ issuer: person.issuer, subject: foldedAddress(person.subject) });
       const state = personRevocation(id, "person-disabled");
       const reinstatedAt = readRecord(view, recordTables.revocation, state.id)?.at ?? 0;
@@ -262,7 +283,8 @@ export class KnownPrincipals {
     const { issuer, subject } = person;
     const isBlocked = (name: string): boolean =>
       this.#personCount("person-disabled", issuer, foldedAddress(name)) % 2 === 1;
-    // The region that blocked an address may not have known whose it is.
+    // A region may have offboarded an email address without knowing which person owns it. The owner
+    // is disabled all the same, even if they now sign in with another address.
     const isOwnBlocked = ({ address }: PersonAddress): boolean =>
       isBlocked(address) && this.ownerOfName(issuer, address) === foldedAddress(subject);
     return (
@@ -284,7 +306,10 @@ export class KnownPrincipals {
     return readRecord(this.#view(), recordTables.firstStart, administratorReplaced)?.at;
   }
 
-  /** The other regions for which this region accepts requests, as their stand-in. */
+  /**
+   * Returns the regions for which this region stands in. If the list has `us-east-1`, this region
+   * also accepts requests that are addressed to `us-east-1`.
+   */
   standsInFor(): readonly string[] {
     return this.#standsInFor(
       "",
@@ -301,7 +326,10 @@ export class KnownPrincipals {
     );
   }
 
-  /** `own` is this region's CA bundle. Cached, because every gRPC response has the digest. */
+  /**
+   * Returns one bundle with this region's CAs, passed as `own`, and the CAs of the regions that
+   * share its identities. The result is cached, because every gRPC response carries its digest.
+   */
   sharedCas(own: string): SharedCas {
     return this.#sharedCas(own, (view) => sharedCasIn(view, own));
   }
@@ -312,8 +340,9 @@ export class KnownPrincipals {
   }
 
   /**
-   * Whether clients should prefer another region: until the resume, and then until this one has
-   * caught up with the others. Checked for every response, so it is cached with the other records.
+   * Returns whether clients should prefer another region because this one is recovering. A restored
+   * region is on hold until an operator resumes it. After that, the result stays true until every
+   * linked region has brought it up to date. Every response needs the result, so it is cached.
    */
   isOnHold(): boolean {
     return this.#isOnHold(
@@ -391,7 +420,9 @@ export class KnownPrincipals {
     const [shared = [], breakGlass = []] = [recordTables.grants, recordTables.breakGlassGrants].map(
       (table) => readRecord(view, table, id)?.grants,
     );
-    // Break-glass from a backup may have been ended since. The resume ends it for good.
+    // A backup may contain a break-glass (emergency) grant that was revoked after the backup was
+    // made. While a restored region is on hold, it therefore ignores the break-glass grants from
+    // the backup. They end permanently when an operator resumes the region.
     const hold =
       breakGlass.length > 0 ? readRecord(view, recordTables.recoveryHold, holdPlace.id) : undefined;
     const current = breakGlass.filter(({ createdAt }) => createdAt > (hold?.backupCreatedAt ?? -1));
@@ -406,7 +437,8 @@ export class KnownPrincipals {
     );
     return shares.flatMap((share) => {
       const derived = this.granted(deriveGrant(parent, share));
-      // `accessRequestIn` parses this name, so that an audit record can name the parent's request.
+      // If the parent grant came from an access request, this name ends in `request ID`.
+      // `accessRequestIn` relies on this format to find the request's ID for the audit record.
       const name = `share of ${prefixText(share.prefix)} with ${shareHolder(share.readersOf)} and ${origin}`;
       return derived ? { ...derived, name, through: { parent, share } } : [];
     });

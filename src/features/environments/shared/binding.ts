@@ -49,14 +49,18 @@ export function overrideVariable(
 ): void {
   if (variable.rivals.length > 0) return;
   for (const { secret, key, prefix } of [variable, ...variable.covered]) {
-    // An origin in an included folder is the same variable, so the override replaces it too.
-    // Another secret of the same folder only happens to give the same name, and keeps its value.
+    // Suppose that `shop/prod/DB_HOST` sets the variable. The inherited `shared/DB_HOST` is the
+    // same variable, so references to it get `value` too. `shop/prod/db#host` is another secret in
+    // the winning origin's folder. It only happens to give the name DB_HOST, and keeps its value.
     const isSameVariable = prefix !== variable.prefix || secret === variable.secret;
     if (isSameVariable) evaluator.override([{ secretId: secret.name, key }], value);
   }
 }
 
-/** Maps each origin that a later folder overrides to the variable that overrides it. */
+/**
+ * Maps each origin that a later folder overrides to the variable that overrides it. An
+ * environment's folders are ordered: the included folders come first, and its own folder last.
+ */
 export function winnersOf(variables: ReadonlyMap<string, Variable>): ReadonlyMap<string, Variable> {
   const winners = new Map<string, Variable>();
   for (const variable of variables.values()) {
@@ -88,12 +92,13 @@ export function bindingOf(
     const isFromOutside = from !== undefined && !liveSecrets.has(from);
     if (isFromOutside) return reference;
 
-    // The evaluator has already expanded `./NAME` to a name in the folder of `from`.
+    // `from` is the secret whose value contains the reference. The evaluator has already expanded
+    // `./NAME` to a full name in that secret's folder.
     const { secretId } = reference;
     if (liveSecrets.has(secretId)) return followOverride(reference, winners);
 
-    // That secret does not exist. Look for a variable NAME, and then for a secret NAME in any
-    // folder of the environment.
+    // No secret of the environment has the expanded name. Look for a variable NAME, and then for a
+    // secret NAME in any folder of the environment.
     const name = secretId.slice(folderOf(from ?? home.prefix).length);
     const variable = variables.get(name);
     if (variable !== undefined) return redirect(reference, variable);

@@ -1,8 +1,12 @@
-// Words what a batch does to one environment, and decides how serious each finding is.
+// Turns the server's account of what a batch of changes does to one environment into messages,
+// called findings. Two kinds of finding need the user's consent. A "break" means that the
+// environment would no longer resolve. A "lock-out" means that a principal who can read the
+// environment now would, or might, be denied afterwards.
 //
-// A client prints each finding after the environment's name, as in "shop/prod/  DB_URL changes". If
-// the server has left out entries at a limit, their number is a finding of the same kind as the
-// entries. An omitted break or lock-out therefore still needs the user's consent.
+// A client prints each finding after the environment's name, as in "shop/prod/  DB_URL changes".
+//
+// The server shortens long lists, but that never hides the need for consent. If it omits three
+// locked-out readers, the finding "3 more readers may be locked out" is itself a lock-out.
 import { someOf } from "../../../base/text.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import type {
@@ -68,7 +72,7 @@ function groupByNeed(readers: readonly LockedOutReader[]): Map<string, ReaderGro
 
 /**
  * Describes the sources that the environment's readers need after the batch and did not need
- * before.
+ * before. A source is a folder or a secret outside the environment from which it takes values.
  */
 export function* describeNewSources(environment: AffectedEnvironment): Generator<Finding> {
   const { newSources, lockedOut, hasUncheckedReaders, definition, isPreview } = environment;
@@ -76,7 +80,9 @@ export function* describeNewSources(environment: AffectedEnvironment): Generator
     const text = `readers now also need ${source}`;
     if (isShared) {
       if (!hasUncheckedReaders) continue;
-      // A share helps only the readers who have a grant on the folder that the share names.
+      // A share opens the source only to principals who have a grant on the environment's folder.
+      // It does not help a reader whose access comes from a policy. For a preview such as
+      // `shop/previews/42/`, the grant must cover all of `shop/previews/`.
       const others = isPreview ? "by policy or of a single preview" : "by policy";
       yield { kind: "change", text: `${source} is shared; readers ${others} were not checked` };
     } else if (hasUncheckedReaders) {

@@ -1,4 +1,5 @@
-// Converts a .env file to the wanted variables that `planVariableChanges` takes.
+// Converts a .env file to the variables that an import should store. `planVariableChanges` then
+// works out the writes that store them.
 //
 // After the import, a program gets the same values as it got from the file. Where possible,
 // `URL=pg://${HOST}/shop` is stored as `pg://{{holdfast:./HOST}}/shop`, so that URL follows later

@@ -56,7 +56,8 @@ export const minDistinctLength = 12;
 
 /**
  * Returns the logins in the resolved `values`, keyed by `Login.variable`. A variable counts as a
- * password if its name says so, or if it equals one of `knownPasswords` that is not too short.
+ * password if it has a name such as DB_PASSWORD. It also counts if its value is one of
+ * `knownPasswords` and has at least `minDistinctLength` characters.
  */
 export function loginsIn(
   values: ReadonlyMap<string, string>,
@@ -130,7 +131,8 @@ function loginFromSiblings(password: VariableSpan, sibling: FindSibling): Login 
 function endpointsFromSiblings(sibling: FindSibling): Login["endpoints"] {
   const host = sibling("HOST", "HOSTNAME", "SERVER", "ADDR", "ADDRESS");
   if (host) return endpointsIn(host.value, sibling("PORT")?.value);
-  // A URL that parses is listed as a login of its own, so the password does not take its host.
+  // If DB_URL parses, `loginsIn` lists it as a separate login, and the login for DB_PASSWORD gets
+  // no address. If DB_URL does not parse, the password's address is unknown.
   const url = sibling("URL", "URI", "DSN", "CONNECTION_STRING");
   return url && !connectionIn(url.value) ? undefined : [];
 }

@@ -26,8 +26,9 @@ export function preparePromotion(
   if (secret.isRotated === true) {
     return { reason: `it comes from ${secret.name}, which is rotated; a copy would soon be dead` };
   }
-  // A manual mark as a setting is not promoted. The marked value may be a placeholder, and the
-  // destination would go on showing the value after it is replaced with a real credential.
+  // A user can mark a secret as a setting, which Holdfast shows without masking. A promotion does
+  // not copy such a manual mark. The marked value may be a placeholder such as `changeme`, and the
+  // mark would stay when a real credential replaces that value in the destination.
   const isMarkedManually =
     secret.mark !== undefined && secret.mark !== autoMark && isSetting(variable);
   const isObviousSetting = typeof value === "string" && looksLikeSetting(variable.name, value);

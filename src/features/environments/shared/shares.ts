@@ -1,6 +1,7 @@
 // Offers, makes and ends the shares of an environment's sources, for the command line and the
-// console. A share opens a source to everyone who has a grant on the environment. The server
-// decides which shares are needed, and who may make them.
+// console. A source is a folder that the environment includes, or a secret that it lists under
+// `uses`. A share opens a source to the environment's readers, that is, to everyone who has a grant
+// on the environment. The server decides which shares are needed, and who may make them.
 //
 // For example, a user makes `shop/prod/` include `shared/prod/`:
 // 1. `sharesNeededBy` learns from a dry run that the readers of `shop/prod/` need that source.
@@ -167,8 +168,11 @@ function requestFor({ folder, target }: Pick<PossibleShare, "folder" | "target">
 
 /**
  * Makes the shares, and then runs `change`. If a step fails, this function rolls the shares back
- * and rethrows the error. After `outcome_unknown` it keeps them, because the change may have been
- * applied. For each share that may remain, it adds the command that ends it to the error's message.
+ * and rethrows the error.
+ *
+ * If the error is `outcome_unknown`, the shares stay, because the change may have been applied. A
+ * share may also stay because its rollback fails. In both cases, this function appends the command
+ * that ends the share to the error's message.
  */
 export async function withShares<Result>(
   client: Client,
@@ -251,10 +255,12 @@ function parseShare({
 
 /**
  * Finds the shares that become unnecessary when an environment's definition changes from `before`
- * to `after`, or is deleted. Such a share opened a source of `before`, and opens no source that an
- * environment in its readers' folder still has.
+ * to `after`, or is deleted. For example, `shop/prod/` stops including `shared/`. The share of
+ * `shared/` with the readers of `shop/prod/` is then unnecessary, unless an environment at or below
+ * `shop/prod/` still has a source in `shared/`.
  *
- * The share that all previews have in common is returned only if the caller may end it.
+ * Preview environments such as `shop/previews/42/` all rely on shares with the readers of
+ * `shop/previews/`. This function returns such a share only if the caller may end it.
  */
 export async function findObsoleteShares(
   client: Client,

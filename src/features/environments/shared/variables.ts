@@ -32,7 +32,10 @@ export interface FolderSecret {
   readonly versionId?: string | undefined;
   /** The value is absent until the caller has read the secret. */
   readonly value?: Content | undefined;
-  /** The mark is the value of the tag `holdfast:plain`, which declares settings. */
+  /**
+   * The mark is the value of the tag `holdfast:plain`. It declares that the secret, or some of its
+   * JSON keys, are settings: values that are not sensitive, such as a port.
+   */
   readonly mark?: string | undefined;
   readonly kmsKeyId?: string | undefined;
   /** Only a replicated secret has a primary region. */
@@ -73,7 +76,10 @@ export interface VariableOrigin {
 export interface Variable extends VariableOrigin {
   /** These are the variable's other origins, from the highest precedence to the lowest. */
   readonly covered: readonly VariableOrigin[];
-  /** These covered origins tie with this one. A variable that has a rival does not resolve. */
+  /**
+   * Lists the origins in `covered` that have the same precedence as the chosen origin, as `db-host`
+   * and `db#host` do. The variable resolves only if this list is empty.
+   */
   readonly rivals: readonly VariableOrigin[];
 }
 
@@ -118,8 +124,9 @@ export function variablesOf(folders: readonly Folder[]): ReadonlyMap<string, Var
 }
 
 /**
- * Rewrites a value so that its references mean the same in the folder `home`. Without a definition,
- * `./HOST` in `shared/URL` means `shared/HOST`, so it is replaced with that full name.
+ * Rewrites an inherited value so that its references keep their meaning in `home`, the
+ * environment's own folder. In an environment without a definition, `./HOST` in `shared/URL` always
+ * means `shared/HOST`, so this function replaces the reference with that full name.
  */
 function valueSeenFrom(home: string, { secret, value }: VariableOrigin): Content | undefined {
   const folder = folderOf(secret.name);
@@ -190,8 +197,9 @@ export function originsIn(
 function nameWithin(name: string, prefix: string, naming: Naming): string {
   const rest = name.slice(prefix.length);
   if (naming === "environment") return rest;
-  // With the naming `keys`, a prefix can end anywhere, so drop a separator that follows it. If the
-  // prefix is empty or leaves nothing, use the last part of the name.
+  // With the naming `keys`, the prefix need not end in a slash. Drop a separator that follows the
+  // prefix, so that `shop-token` with the prefix `shop` gives `token`. If the prefix is empty, or
+  // nothing of the name remains, use the part of the name after its last slash.
   const word = prefix === "" ? "" : rest.replace(/^[/._-]/, "");
   return word || name.slice(folderOf(name).length) || "_";
 }
@@ -217,8 +225,9 @@ export function formatOrigin({ secret, key }: VariableOrigin): string {
 }
 
 /**
- * Returns whether a variable is a setting, and so not sensitive. The mark `auto` can only be
- * checked against a value, so an unread secret with that mark is assumed to be a setting.
+ * Returns whether a variable is a setting, and so not sensitive. The mark `auto` makes a secret a
+ * setting only while its value looks like one. If a secret with that mark has not been read, there
+ * is no value to check, and this function assumes that it is a setting.
  */
 export function isSetting({ secret, key, value }: VariableOrigin): boolean {
   if (secret.value === undefined && secret.mark === autoMark) return true;

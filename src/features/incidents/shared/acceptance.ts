@@ -1,5 +1,13 @@
-// Applies the operator's acceptances to one report. An acceptance says "I have checked this
-// myself". It is an argument of `--accept` or a line of `--accept-file`, in one of four forms:
+// Applies the operator's acceptances to one report on a theft or on a leaver, a person who is being
+// offboarded. The operator can accept three kinds of entry:
+//
+// - A row of the report's checklist is a credential that the thief or the leaver may know. A row is
+//   "replaced" if Holdfast has a new value, but the old one may still work at its issuer.
+// - A finding is a problem that counts for `--fail-if-any`, such as a known value that is current.
+// - A gap is something that the report could not check.
+//
+// An acceptance says "I have checked this myself". It is an argument of `--accept` or a line of
+// `--accept-file`, in one of four forms:
 //
 //   shop/prod/API_KEY         A name accepts the secret's row, whichever versions the row has.
 //   shop/prod/API_KEY@3f2a9c  A line accepts one version. A row needs one for each open version.
@@ -72,8 +80,9 @@ export class Acceptance {
   }
 
   /**
-   * Accepts a row of the checklist if the operator gave its name or all of its lines. For a
-   * replaced row, a folder that contains the secret is enough.
+   * Accepts a row of the checklist if the operator gave its name, or every entry of `lines`. That
+   * list has an acceptance such as `shop/KEY@3f2a9c` for each version that may still work. For a
+   * replaced row, it is enough that the operator gave a folder that contains the secret.
    */
   tryAcceptRow(name: string, lines: readonly string[], state: string): boolean {
     const folders =
@@ -97,7 +106,8 @@ export class Acceptance {
   }
 
   /**
-   * Accepts a finding or a gap if the operator gave its name, or all lines of the row of that name.
+   * Accepts a finding or a gap if the operator gave its name. It is also accepted if an earlier
+   * call of `tryAcceptRow` for that name found that the operator gave all of the row's `lines`.
    */
   tryAccept(name: string, what: string): boolean {
     const isAccepted = this.#given.has(name) || this.#rowsClosedByLines.has(name);

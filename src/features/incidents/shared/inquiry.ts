@@ -3,9 +3,9 @@
 // The client is connected to one region, called the nearest. That region names the linked regions
 // in its response, and relays the calls to them through CallRegion.
 //
-// An inquiry records whatever it could not check, so that no report looks complete when it is not.
-// If `eu-west-1` is down, for example, the report has the results of the other regions, and a gap
-// that names `eu-west-1`.
+// An inquiry records whatever it could not check as a "gap", so that no report looks complete when
+// it is not. If `eu-west-1` is down, for example, the report has the results of the other regions,
+// and a gap that names `eu-west-1`.
 import { withAllLists } from "../../../base/message-shape.ts";
 import { messageShapes, type OperationMethods } from "../../../generated/public-contract.ts";
 import type { PublicOperationName } from "../../../contract/operations.ts";
@@ -107,9 +107,9 @@ export class Inquiry {
   }
 
   /**
-   * Runs `work` for the nearest region, and then concurrently for all others that are reachable. A
-   * failed call becomes a gap. Only while no response has named the regions is the error thrown,
-   * because there is nothing to report yet.
+   * Runs `work` for the nearest region, and then concurrently for all other reachable regions. A
+   * failed call normally becomes a gap. If a call fails before the nearest region has returned the
+   * list of regions, there is nothing to report yet, and this method throws the error instead.
    */
   async inEachRegion(work: (region: string) => Promise<void>): Promise<void> {
     const attempt = (region: string) =>
@@ -145,8 +145,10 @@ export class Inquiry {
   /** Returns the matching activity in the audit logs of all nodes and regions, oldest first. */
   async activities(request: Request<"SummarizeAudit">): Promise<readonly RegionActivity[]> {
     const rows = new Map<string, RegionActivity>();
-    // The responses say how to filter an archive, and which records the nodes have already counted.
-    // The filter stays empty if no region supplies one, and the archive is then not read.
+    // The operator may also supply an archive, which holds uploaded copies of the audit logs. The
+    // responses fill in this query for it: `filter` selects the records, and `counted` says how far
+    // the nodes have read each log, so that no record counts twice. If no region supplies a filter,
+    // `#addArchived` skips the archive.
     const query = { filter: "", counted: {} as Record<string, number> };
     this.#coverage.since = request.since ?? 0;
     await this.inEachRegion(async (named) => {
@@ -184,7 +186,7 @@ export class Inquiry {
     const { call } = this.#options;
     if (region === nearestRegion || region === this.nearest) {
       const response = await call(operation, request as never);
-      // ListRegions also has a field `regions`, but that one holds links instead of names.
+      // In the response to ListRegions, the field `regions` holds objects instead of region names.
       if (operation !== "ListRegions") this.#learnRegions(response as object);
       return response;
     }
@@ -221,7 +223,8 @@ export class Inquiry {
 
   #notePage(region: string, page: Response<"SummarizeAudit">): void {
     for (const { message = "" } of page.missingNodes) this.problems.add(`${region}: ${message}`);
-    // An entry that names a region concerns a formerly linked one, which `localOnly` excludes.
+    // An entry of `missingRecords` has a `region` only if it concerns a region that is no longer
+    // linked. With `localOnly`, the report covers no other region, so such an entry is not a gap.
     const missingRecords = page.missingRecords.filter(
       (each) => !(this.#options.localOnly && each.region),
     );

@@ -1,11 +1,13 @@
-// Ends a leaver's access in every region, and collects what each region reports.
+// Ends the access of a leaver, a person who is being offboarded, in every region, and collects what
+// each region reports.
 //
 // Among regions that share identities, one is the source and the others follow it. A follower
 // responds with `isPending` until the source's revocations have reached it. The client retries for
 // three seconds, and then tells the follower to revoke the access itself. So Ann loses her access
 // in `eu-west-1` even while its source `us-east-1` is down.
 //
-// If any region does not confirm that the access has ended, the report has a gap.
+// If any region does not confirm that the access has ended, the report has a "gap": an entry that
+// says what could not be done or checked, and marks the report as incomplete.
 import type { Holding, LeftRotation } from "../../../generated/public-contract.ts";
 import { Acceptance, unrecordedAcceptance, acceptedPerCall } from "./acceptance.ts";
 import {
@@ -89,7 +91,8 @@ export async function revoke(
       });
     const region = named || inquiry.nearest;
     mergeResponse(found, region, response);
-    // An email address can pass to another person, so the aliases of an alias are not followed.
+    // Collect only the aliases of the name that the operator gave. One of Ann's aliases may be an
+    // email address that has since passed to Bob, and its aliases would then be Bob's names.
     const [givenName] = found.names;
     if (request.who === givenName) {
       for (const alias of response.aliases) found.names.add(alias);

@@ -2,10 +2,14 @@
 // exposed` and the console. It calls ListExposures in the nearest region (the one that the client
 // is connected to), and then in each linked region that shares its identities.
 //
-// The report has two results. The verdict counts the stolen values that Holdfast still stores or
-// accepts, and the checklist lists all that may still work anywhere. Once `shop/prod/STRIPE_KEY` is
-// overwritten, it is no longer a finding of the verdict, but its row stays open until the operator
-// accepts it. Whatever could not be examined becomes a gap.
+// The report has two results. The verdict counts the findings, which are the stolen values that
+// Holdfast still stores or authenticates with. The checklist has an open row for each stolen
+// credential that may still work anywhere. Once `shop/prod/STRIPE_KEY` is overwritten, it is no
+// longer a finding, but the old key may still work at Stripe. Its row therefore stays open until
+// the operator accepts it, which means that they have checked it themselves.
+//
+// The verdict lists whatever could not be examined as a "gap", so that an incomplete report never
+// looks complete.
 import type { Exposure, ListExposuresResponse } from "../../../generated/public-contract.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { pagesOf } from "../../../contract/pages.ts";
@@ -34,7 +38,10 @@ export interface TheftReport extends Report {
   readonly checklist: Checklist;
   /** Counts the open rows, including those beyond the limit. */
   readonly open: number;
-  /** These gaps of the verdict mean that rows may be missing. They do not affect `stored`. */
+  /**
+   * Lists those of the verdict's gaps that mean only that the checklist may lack rows. Such a gap
+   * does not make the field `stored` incomplete.
+   */
   readonly rowGaps: readonly string[];
   /** Describes the stolen values and credentials that the nearest region still stores. */
   readonly stored: {
@@ -122,8 +129,9 @@ class TheftScan {
     const allOthers = "The other regions";
     const listing = this.#inquiry.call(nearestRegion, "ListRegions", {});
     const links = await this.#catchAsGap(allOthers, listing);
-    // The checklist does not offer to accept this gap, because a line of a file of acceptances
-    // cannot contain spaces.
+    // If ListRegions failed, `#catchAsGap` has offered "The other regions" as a name that the
+    // operator can accept. Withdraw that offer, because a name in `--accept-file` cannot contain
+    // spaces.
     this.#acceptance.gapLines.delete(allOthers);
     if (links === undefined) return [];
     if (links.region) this.#regions.push(links.region);
@@ -213,8 +221,9 @@ class TheftScan {
   }
 
   /**
-   * Adds a gap to `gaps` unless the operator has accepted it. A gap is accepted by its `name`, if
-   * it has one. The name of a linked region accepts all gaps of that region.
+   * Adds a gap to `gaps` unless the operator has accepted it. The operator can accept a gap by its
+   * `name`, if it has one, as in `--accept search:copies`. They can also accept all gaps of a
+   * linked region by naming the region, as in `--accept eu-west-1`.
    */
   #addGap(gaps: Set<string>, region: string, what: string, name?: string): void {
     const isLinked = region !== nearestRegion;

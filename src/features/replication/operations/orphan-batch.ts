@@ -1,4 +1,6 @@
-// Adopts orphans by prefix: it gives each selected secret the state that a failover has lost.
+// Adopts orphans by prefix. An orphan is a write that had not replicated before a failover, and
+// that the old primary region has retained. An adoption applies such writes again, so that each
+// selected secret gets back the state that the failover lost.
 //
 // For example, a failover loses a batch that created `shop/prod/DB_HOST` and made DB_URL
 // refer to it. Restoring only DB_URL would break the environment. So an adoption is one ordinary
@@ -68,8 +70,9 @@ export function adoptFolders(
     const secrets = new Map(planned.map(({ batched, secret }) => [batched.name, secret]));
     requireSamePrincipals(plans, secrets);
     if (dryRun === true) {
-      // As with a proposal, the caller did not write these values. If the effect quotes from one,
-      // the audit log must record that the caller has read it.
+      // The effect may reveal part of an adopted value, such as a reference in it. By default,
+      // `computeEffect` assumes that the caller wrote the new values, and audits no read of them.
+      // This caller did not supply the values, so pass "proposer" to have those reads audited.
       const options = { lists: [], author: "proposer" } as const;
       return { ...report, effect: await computeEffect(call, secrets, options) };
     }
@@ -148,7 +151,8 @@ class AdoptedValues implements Disposable {
   decryptAsVersion(orphan: ValueOrphan) {
     const { id, name, labels, writtenAt, binary } = orphan;
     const { group, entropy } = this.#call.deps;
-    // A client that retried the lost request after the failover has used the same version ID.
+    // The orphan's version ID may be in use, because a client may have retried the lost request
+    // after the failover. The adopted version then needs a new ID.
     const isTaken = group.view.secret(name)?.versions.has(orphan.versionId);
     const versionId = isTaken ? entropy.uuid() : orphan.versionId;
     const plaintext = decryptOrphan(this.#call, needOrphan(this.#call, id));
@@ -196,7 +200,8 @@ function planRemoval(view: StateView, orphans: readonly ListedOrphan[]): Planned
   const { orphan: table } = recordTables;
   const records = new PlannedRecords(view);
   for (const { id } of orphans) {
-    // Reading the orphan through `records` also makes the batch depend on it when it is applied.
+    // `records` notes each record that it reads. The batch therefore also fails if another call
+    // removes the orphan after this check, but before the batch is applied.
     if (records.get(table, id) === undefined) throw refuseCall("records_changed", {});
     records.remove(table, id);
   }

@@ -1,4 +1,6 @@
-// Keeps a secret whose creation a failover has lost from joining an environment later.
+// Keeps a secret that had not replicated before a failover from appearing in an environment when
+// the failed region returns. That region retains the secret as an "orphan": an unreplicated write
+// that has no effect unless an operator adopts it.
 //
 // For example, one batch in us-east-1 updates `shop/prod/DB_HOST` and creates `shop/prod/DB_PORT`.
 // Then eu-west-1 takes over without having received that batch. When us-east-1 returns, its update
@@ -56,9 +58,13 @@ export async function judgeLostCreation(
   const rules = origin === region ? rulesFor(view, from) : rulesFrom(view, origin);
   if (placement.home !== from || !isMatched(standbyRules(rules), secret)) return undefined;
 
-  // An environment's definition shows how the environment left the sender. If the definition was
-  // lost too, the sender lists the environment's folders and sources, and their secrets show it.
-  // If this region has none of those secrets, no update was lost, and the environment may arrive.
+  // Check condition 3 above. If this region has the environment's definition, the history of that
+  // secret's primary regions shows whether a failover took it from the sender.
+  //
+  // The definition may never have arrived here either. In that case, the sender lists the
+  // environment's folders and used secrets in `lostEnvironmentParts`, and this region checks the
+  // history of the secrets that it has among them. If it has none, there are no old values to mix
+  // with the new ones, and the secret is received as usual.
   const definitions = await findReachedDefinitions(view, [secret.name]);
   const wasTaken = (each: SecretRecord): boolean => wasTakenByFailover(from, each, document);
   const parts = document.lostEnvironmentParts ?? [];
@@ -98,8 +104,10 @@ function wasTakenByFailover(
   const sender = marks[last];
   const successor = marks[last + 1];
   if (sender === undefined || successor === undefined) return false;
-  // Generation 0 means that the secret was created during the takeover, on the sender's behalf.
-  // Such a secret never moved, so only the sender can say whether it handed over or failed.
+  // A generation counts a secret's changes, and 0 means that the sender never wrote this secret.
+  // Another region created it after taking over, and recorded the sender as its first primary. That
+  // history looks the same after a switchover and after a failover, so rely on the sender's own
+  // statement, `hasSwitchedOver`.
   if (sender.generation === 0) return hasSwitchedOver !== true;
   // After a switchover, `grantedBy` names the old primary. After a failover, it names the new one.
   return successor.grantedBy !== from;

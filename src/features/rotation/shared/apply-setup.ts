@@ -1,4 +1,6 @@
-// Checks a plan of rotation-setup.ts at the database, and carries it out.
+// Checks and carries out a rotation set-up that rotation-setup.ts has planned. A set-up stores a
+// database's address, user and password in one secret, called the login, and makes variables such
+// as DB_URL refer to that secret.
 //
 // A client calls `checkPlan`, shows the result to the operator, and calls `setUp` once they agree.
 // Both send the planned login to CheckRotation, which tries it without storing it. Only if that
@@ -32,7 +34,10 @@ export interface SetupResult {
   readonly outcome: "passed" | "failed" | "has risks";
   /** The failures and warnings that the operator must see. */
   readonly findings: readonly RotationFinding[];
-  /** The names of the risks that the operator has not accepted. */
+  /**
+   * Names the risks that the operator has not accepted. A risk is a finding, such as a copy of the
+   * password, that stops the set-up until the operator accepts it by name.
+   */
   readonly risks: readonly string[];
 }
 
@@ -67,7 +72,10 @@ export async function setUp(plan: RotationPlan, calls: SetupCalls): Promise<Setu
   return result;
 }
 
-/** A login that keeps its schedule also keeps its function, so the request then names none. */
+/**
+ * If the plan has no `days`, the login keeps its schedule and its rotation function. The request
+ * then names no function, so that the server checks the one that the login already has.
+ */
 function checkRequest({ login, functionName, days }: RotationPlan): CheckRotationRequest {
   return { secretId: login, ...(days !== undefined && { rotationLambdaArn: functionName }) };
 }
@@ -84,9 +92,13 @@ interface CheckedLogin {
 /**
  * Checks the planned login. Returns undefined if the server is too old to check an unsaved login.
  *
- * The check may fail only because `sameServer` has an address that Holdfast cannot reach, such as
- * an application's sidecar. So a failed check is repeated without that field, if the plan allows.
- * If that helps, the set-up goes on without `sameServer`, and the first failures become warnings.
+ * The login's field `sameServer` lists other addresses of the database. Holdfast may be unable to
+ * reach one of them, such as an application's sidecar, although the login is correct. If the check
+ * fails and the plan has the fallback `withoutAddresses`, this function therefore checks again
+ * without `sameServer`.
+ *
+ * If the second check does not fail, the set-up goes on without `sameServer`, and the failures of
+ * the first check become warnings. Otherwise the result is that of the first check.
  */
 async function checkWithFallback(
   plan: RotationPlan,
@@ -117,7 +129,8 @@ async function checkUnsaved(
   const { versions, kmsKeyId, tags } = plan.loginChanges[0] ?? {};
   const setup = { secretString: versions?.[0]?.secretString, kmsKeyId, tags, readOnly };
   // An older server ignores `setup` and looks for a stored login, which may not exist. `copiesOnly`
-  // asks that server not to contact the database. On a newer server, `setup` overrides it.
+  // keeps that server from contacting the database. A newer server ignores `copiesOnly` if the
+  // request has `setup`.
   const request = { ...checkRequest(plan), setup, copiesOnly: true };
   const response = await ignoreErrorCodes(["secret_not_found"], calls.check(request));
   return response?.isForSetup === true ? judgeFindings(plan, response.findings) : undefined;
@@ -144,8 +157,9 @@ function isFatal({ verdict, risk }: RotationFinding): boolean {
 function markCopyAsRisk(plan: RotationPlan, finding: RotationFinding): RotationFinding {
   const { verdict, copy, risk } = finding;
   if (copy === undefined) return finding;
-  // The same password at another address is normally only a warning. But the server's search
-  // ignores `sameServer`, so if the database has several addresses, this may be one of them.
+  // The same password at another address is normally only a warning. But Holdfast's search for
+  // copies ignores `sameServer`, and so takes the database's own pooler for another database. If
+  // the database has such other addresses, the finding may be a real copy, and becomes a risk.
   const isAtOtherAddress = verdict !== "fails" && risk === undefined;
   if (isAtOtherAddress && !plan.hasAliases) return finding;
   const problem =

@@ -1,6 +1,11 @@
-// Proves that a rotation set-up is safe for one environment. The proof does not rely on how the
-// changes were planned. It resolves the variables as they are now, after the set-up, and after a
-// trial rotation with a made-up password, and then requires all of the following:
+// Proves that a rotation set-up is safe for one environment. An account is a user of a database
+// server, and a login is a variable, or a group of variables, that connects as an account. A set-up
+// stores the account in one secret, called the login's secret, and makes the logins refer to it.
+// "Users alternate" if rotations switch between two users, such as `app` and `app_clone`.
+//
+// The proof does not rely on how the changes were planned. It resolves the variables as they are
+// now, after the set-up, and after a trial rotation with a made-up password, and then requires all
+// of the following:
 //
 // 1. Each login of the rotated account gets the new user and password, and opens the same database.
 // 2. Each login of another account keeps its user and password.
@@ -136,7 +141,9 @@ class Prover {
     const { account, trial, existing } = this.#secret;
     const { variable: name, password } = login;
     if (password !== undefined && !hasPasswordOf(account, login)) {
-      // Unless the login's secret exists already, nothing says which of the two passwords is right.
+      // This login's password differs from the account's. If the login's secret already exists, its
+      // password counts as the right one. Otherwise the proof cannot tell which of the two is
+      // right.
       const problem = "has another password for the same user and server";
       if (!existing) this.#reject(name, problem, "Correct the one that is wrong.");
       this.#notes.push(`${name} in ${this.#folder} has an old password, and gets the current one.`);
@@ -249,7 +256,8 @@ class Prover {
     const state = this.#afterRotation;
     const supplier = state.variables.get(name);
     const consumer = state.variables.get(user.variable);
-    // A trace names only whole secrets, so it cannot show a reference to one key of a JSON secret.
+    // `trace` lists the secrets that a value is built from, but not their JSON keys. If `name`
+    // comes from a key such as `db#user`, it therefore counts only if the login uses it directly.
     if (!consumer || !supplier || supplier.key !== undefined) return user.variable === name;
     const { sources } = state.trace({ secretId: consumer.secret.name, key: consumer.key });
     return sources.includes(supplier.secret.name);
@@ -289,9 +297,12 @@ function haveSameCredentials(one: Login, other: Login | undefined): boolean {
 }
 
 /**
- * Whether `login` has the account's user and password. `original` is the same login before the
- * set-up, and a part that it omitted may stay omitted. There is one exception: if users alternate,
- * a login with a host must name its user.
+ * Returns whether `login` has the account's user and password. `original` is the same login before
+ * the set-up. If `original` has no password, the password is not compared. If it has no user, the
+ * user is normally not compared either.
+ *
+ * If users alternate, however, a login with a host must always have the account's user. For
+ * example, `postgres://db/shop` names no user, and so could not switch from `app` to `app_clone`.
  */
 function logsInAs(account: Account, login: Login, original: Login): boolean {
   const needsUser = original.user !== undefined || (account.alternates && hasHost(original));
