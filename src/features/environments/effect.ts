@@ -5,7 +5,8 @@
 //
 // 1. It depends only on values that the caller may read. The one exception is the report that a
 //    variable would stop resolving.
-// 2. If it quotes part of a value, such as a JSON key or a reference, the read is audited.
+// 2. If it quotes part of a value, such as a JSON key or a reference, the read is audited. This
+//    does not cover the broken references of an environment that is too large to compare.
 // 3. It counts every environment that it leaves out for lack of permission, time or space, so that
 //    an incomplete effect does not look like a harmless one.
 import { unmintedArn } from "../../base/arn.ts";

@@ -40,7 +40,7 @@ import { toRead, type Version } from "./sources.ts";
 const limits = { lockOuts: 1_000, ms: 2_000 };
 
 /** A need is a secret to which a reader must have access in order to read the environment. */
-interface Need {
+interface ReaderNeed {
   readonly name: string;
   readonly version: Version;
   /**
@@ -52,8 +52,8 @@ interface Need {
 
 interface ChangedNeeds {
   /** Holds the needs before the batch, by the names of their secrets. */
-  readonly present: ReadonlyMap<string, Need>;
-  readonly added: readonly Need[];
+  readonly present: ReadonlyMap<string, ReaderNeed>;
+  readonly added: readonly ReaderNeed[];
   /**
    * Names the secrets that the batch adds to `uses`, and that readers may or may not need. No value
    * that the caller may read refers to these secrets, but a value hidden from the caller might.
@@ -155,8 +155,11 @@ export class LockOuts {
     return { lockOuts, isComplete: !candidates.isPartial };
   }
 
-  /** Returns a present need that the principal does not meet, which shows that it is no reader. */
-  #findUnmetNeed(call: CallerInState, present: readonly Need[]): Need | undefined {
+  /**
+   * Returns a present need that the principal does not meet, which shows that the principal is not
+   * a reader. Records the denial in `#deniedSecrets`, for the search in other environments.
+   */
+  #findUnmetNeed(call: CallerInState, present: readonly ReaderNeed[]): ReaderNeed | undefined {
     // In an environment without variables, the only need is the definition. `meetsNeed` accepts any
     // principal who may describe the definition, so it would count the holder of a mere `list`
     // grant as a reader. A single need is therefore tested with GetSecretValue.
@@ -203,9 +206,9 @@ function listFolders({ snapshot }: Outline): string[] {
 }
 
 /** Returns the definition and every secret that a variable needs, by name. */
-function listNeeds(outline: Outline): Map<string, Need> {
+function listNeeds(outline: Outline): Map<string, ReaderNeed> {
   const { links, snapshot, home } = outline;
-  const needs = new Map<string, Need>();
+  const needs = new Map<string, ReaderNeed>();
   const innermostFirst = listFolders(outline).sort((one, other) => other.length - one.length);
   const { definedBy } = ownFolder(snapshot);
   if (definedBy) needs.set(definedBy.name, { name: definedBy.name, version: {}, source: home });
@@ -223,7 +226,7 @@ function describeLockOuts(
   principalName: string,
   callAfter: CallerInState,
   after: Outline,
-  unmet: readonly Need[],
+  unmet: readonly ReaderNeed[],
 ): readonly LockOut[] {
   const bySource = new Map<string, LockOut>();
   for (const { name, source } of unmet) {
@@ -246,14 +249,14 @@ function simulateCall({ state }: Outline, principal: Principal): CallerInState {
   return predicting(state.call.deps, principal, "caller", () => undefined);
 }
 
-function meetsNeed(call: CallerInState, need: Need): boolean {
+function meetsNeed(call: CallerInState, need: ReaderNeed): boolean {
   const isDefinition = need.name === definitionName(need.source);
   return isDefinition
     ? isMet(call, toReadEnvironment(call, need.source))
     : mayReadSecret(call, need);
 }
 
-function mayReadSecret(call: CallerInState, { name, version }: Need): boolean {
+function mayReadSecret(call: CallerInState, { name, version }: ReaderNeed): boolean {
   const secret = call.deps.group.view.secret(name);
   const permissions = secret
     ? toRead(call, secret, version, name)

@@ -292,12 +292,14 @@ export class Views {
   }
 }
 
-/** gRPC clients accept responses of up to 4 MiB by default. */
+/**
+ * gRPC clients accept responses of up to 4 MiB by default. The server measures a response as JSON,
+ * which is longer than the same message in protobuf.
+ */
 const maxResponseBytes = 4_000_000;
 
 function requireFitting(response: Response): void {
-  // Encoding is slow, so try an upper bound first. A message is shorter in protobuf than in JSON,
-  // and each character of the JSON takes at most three bytes.
+  // Encoding is slow, so try an upper bound first. Each character takes at most three bytes.
   if (3 * JSON.stringify(response).length <= maxResponseBytes) return;
   if (encodeResponse("GetEnvironment", response).length <= maxResponseBytes) return;
   throw new ReadLimitError(`Its names and values exceed ${maxResponseBytes} bytes`);

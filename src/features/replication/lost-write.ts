@@ -7,8 +7,9 @@
 // lost write removed the label `blue`, and a later write moved AWSCURRENT. The plan removes `blue`
 // and leaves AWSCURRENT where it is.
 //
-// The key, tags, policy and description are restored only if the secret has not changed since the
-// fork. A later change may have taken access away, and an adoption must not give that access back.
+// If the secret exists and has changed since the fork, it keeps its KMS key, policy, description
+// and ordinary tags. The later change may have taken access away, and an adoption must not give
+// that access back.
 import { unlessEmpty } from "../../base/unless-empty.ts";
 import { definitionTag } from "../../contract/environment-definition.ts";
 import { plainTag } from "../../contract/sensitive.ts";

@@ -42,7 +42,9 @@ export async function checkForMovedDatabase(
 }
 
 /**
- * Returns a finding if any environment uses the login at an address that the login does not list.
+ * Returns a finding if an environment that the caller may read uses the login at an address that
+ * the login does not list.
+ *
  * A rotation may not reach that address, so it does not prove that an old password is retired.
  */
 export async function findUnlistedAddresses(

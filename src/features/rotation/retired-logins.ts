@@ -5,8 +5,8 @@
 // A new value in the secret proves nothing, because a person can store one without changing the
 // database. A password counts as retired only if all of the following hold:
 //
-// 1. No environment uses the login at an address that a rotation does not reach.
-// 2. A built-in database function has since rotated the same account to another password.
+// 1. No environment that the caller may read uses the login at an address that rotations miss.
+// 2. A built-in database function has since rotated the same database user to another password.
 // 3. That rotation gave no warning, and reached every address at which the password was valid.
 // 4. For a single Redis user, which keeps its previous password, two rotations ran in a row.
 // 5. No version that was stored or made current after the rotation can contain the password.

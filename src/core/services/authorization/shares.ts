@@ -52,7 +52,7 @@ export function holderOfGrant(stored: string, { readersOf }: Grant): string {
 /**
  * Tests whether a grant on `prefix` derives access from the share. The grant must contain the
  * readers' folder, and the source must lie outside the grant's own folder. A source inside that
- * folder is either open already, or was left out with `--except` and must stay closed.
+ * folder is either open already, or in a subfolder that the grant excludes and must keep closed.
  */
 export function qualifiesForShare(prefix: string, share: Share): boolean {
   return contains(prefix, share.readersOf) && !share.prefix.startsWith(withoutExceptions(prefix));

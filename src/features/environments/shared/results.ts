@@ -1,6 +1,6 @@
 // Works out what a program would get from an environment of which the console has read only a part.
 //
-// A variable gets a resolved value only if no unread or hidden secret could change that value.
+// A variable gets no resolved value if an unread secret in a later folder could override it.
 // Suppose that `shop/prod/` includes `shared/`, and that `shop/prod/db` is unread. The value of
 // `shared/DB_HOST` is then not reported, because a key `host` in `shop/prod/db` would override it.
 import { nameOf, ResolveError, type Reference } from "../../../contract/references.ts";

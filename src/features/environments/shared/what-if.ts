@@ -22,11 +22,6 @@ export interface Sources {
  */
 export const unknownText = "\0";
 
-/** Returns the environment's own folder. An environment without folders counts as an empty one. */
-export function ownFolder({ folders }: Sources): Folder {
-  return folders.at(-1) ?? { prefix: "", secrets: [] };
-}
-
 export class Evaluation {
   readonly variables: ReturnType<typeof variablesOf>;
   /** The resolved value of each variable. A variable is absent if it is binary or unresolvable. */

@@ -8,7 +8,7 @@
 // checked and audited as the caller's own ChangeSecrets would be.
 //
 // Other calls can run while the adoption is being planned:
-// - If one writes a secret that the batch changes, the adoption fails with `version_conflict`.
+// - If one writes a secret that the batch changes, the adoption fails and changes nothing.
 // - If one discards a selected orphan or makes another region active, the adoption starts again.
 import { textOf } from "../../../base/bytes.ts";
 import { requireBatchSize } from "../../../contract/batch.ts";

@@ -10,14 +10,14 @@
 // Whatever cannot be converted stays as it is. proof.ts then decides whether the result is safe.
 import { assert } from "../../../base/assert.ts";
 import { planVariableChanges, type Plan, type Wanted } from "../../environments/shared/changes.ts";
-import type { Variable } from "../../environments/shared/variables.ts";
+import { type Variable, lastFolder } from "../../environments/shared/variables.ts";
 import { folderOf, inFolder, templatePieces, textFilters } from "../../../contract/references.ts";
 import {
   classifyLogins,
   SetupRejected,
   type Account,
 } from "../../environments/shared/login-account.ts";
-import { Evaluation, ownFolder, type Sources } from "../../environments/shared/what-if.ts";
+import { Evaluation, type Sources } from "../../environments/shared/what-if.ts";
 import {
   loginsIn,
   type Login,
@@ -43,7 +43,7 @@ export function planConversion(
   login: LoginSecret,
 ): Conversion {
   const { account, trial } = login;
-  const { prefix, secrets } = ownFolder(sources);
+  const { prefix, secrets } = lastFolder(sources.folders);
   const loginName = login.name.slice(prefix.length);
   const isConvertible = (name: string | undefined): boolean =>
     name !== login.name && secrets.some((each) => each.name === name && !each.isRotated);

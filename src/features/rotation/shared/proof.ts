@@ -27,7 +27,7 @@ import {
   effectiveUser,
   type Account,
 } from "../../environments/shared/login-account.ts";
-import { Evaluation, ownFolder, type Sources } from "../../environments/shared/what-if.ts";
+import { Evaluation, type Sources } from "../../environments/shared/what-if.ts";
 import {
   hasHost,
   loginsIn,
@@ -36,6 +36,7 @@ import {
   type VariableSpan,
 } from "../../environments/shared/login-variables.ts";
 import type { LoginSecret } from "./login-secret.ts";
+import { lastFolder } from "../../environments/shared/variables.ts";
 
 export interface PlannedSetup {
   readonly login: LoginSecret;
@@ -86,7 +87,7 @@ class Prover {
     };
     this.#secret = secret;
     this.#accepted = accepted;
-    this.#folder = ownFolder(sources).prefix;
+    this.#folder = lastFolder(sources.folders).prefix;
     this.#before = evaluate([]);
     this.#afterSetup = evaluate(changes);
     this.#afterRotation = evaluate([...changes, trial.change]);

@@ -13,7 +13,7 @@ import type { SecretChange } from "../../../generated/public-contract.ts";
 import { assert } from "../../../base/assert.ts";
 import { formatAddress, type Account } from "../../environments/shared/login-account.ts";
 import { planConversion } from "./conversion.ts";
-import { Evaluation, ownFolder, type Sources } from "../../environments/shared/what-if.ts";
+import { Evaluation, type Sources } from "../../environments/shared/what-if.ts";
 import { prove, type PlannedSetup, type Proof } from "./proof.ts";
 import {
   readSources,
@@ -35,6 +35,7 @@ import {
   type LoginChoices,
   type LoginSecret,
 } from "./login-secret.ts";
+import { lastFolder } from "../../environments/shared/variables.ts";
 
 const defaultDays = 30;
 
@@ -103,7 +104,7 @@ export async function planRotation(
   choices: RotationChoices,
   calls: PlanCalls,
 ): Promise<RotationPlan> {
-  const folder = ownFolder(sources);
+  const folder = lastFolder(sources.folders);
   const before = new Evaluation(sources);
   const login = planLoginSecret(folder, before, variable, choices);
   const { account, existing } = login;
