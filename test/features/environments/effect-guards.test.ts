@@ -8,7 +8,16 @@ import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { assertRefused, callerOf } from "../../core/services/service-node.ts";
 import { allow, deny } from "../replication/protected-fleet.ts";
-import { define, denyOn, duringListing, openShop, put, unreadable, type Shop } from "./shop.ts";
+import {
+  define,
+  denyOn,
+  duringListing,
+  openShop,
+  put,
+  times,
+  unreadable,
+  type Shop,
+} from "./shop.ts";
 
 const remove = (name: string): SecretChange => ({ name, action: "delete" });
 const auditedNames = ({ reads = [] }: RequestSubject) =>
@@ -132,6 +141,28 @@ describe("the effect of a batch", () => {
     });
     const { environments, omittedEnvironments } = await plan([put("dev/KEY")]);
     assert.deepEqual(environments, []);
+    assert.equal(omittedEnvironments, 1);
+  });
+
+  /** Plans an include that locks out 1,001 readers, whose names have the given length. */
+  async function lockOutMany(nameLength: number) {
+    const reader = await shop.user(unreadable("keys/"));
+    const names = times(1_001, (at) => String(at).padStart(nameLength, "u"));
+    const callers = new Map(names.map((name) => [name, reader]));
+    const knownCallers = () => async () => ({ callers, isPartial: false });
+    Object.assign(shop.parts.extensions, { knownCallers });
+    return plan([define("dev/", { include: ["shared/", "keys/"] })]);
+  }
+
+  it("names 1,000 readers who are locked out, and counts the rest", async () => {
+    const { lockedOut, omittedLockOuts } = await lockOutMany(4);
+    assert.equal(lockedOut?.length, 1_000);
+    assert.equal(omittedLockOuts, 1);
+  });
+
+  it("counts an environment whose findings exceed 1 MiB", async () => {
+    const { environments, omittedEnvironments } = await lockOutMany(1_100);
+    assert.equal(environments?.length, 0);
     assert.equal(omittedEnvironments, 1);
   });
 

@@ -6,6 +6,10 @@ import type { RegionWire } from "../../../src/features/replication/region-wire.t
 import { shareCheck } from "../../../src/features/replication/share-support.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { from, ProtectedFleet, to } from "./protected-fleet.ts";
+import { defineFeature, type NodeParts } from "../../../src/core/feature/feature.ts";
+import type { Extensions } from "../../../src/core/services/extensions.ts";
+import { features } from "../../../src/node/features.ts";
+import { startDevNode } from "../../cli/dev-node.ts";
 
 const share = { holder: "readers/app/prod/", level: "read", prefix: "shared/" } as const;
 
@@ -75,5 +79,20 @@ describe("a share in regions with the same identities", () => {
     await regions.settle();
     const { undoneChanges } = await america.call("ListRegions", {});
     assert.deepEqual(undoneChanges, ["holdfast access grant readers/app/prod/ read shared/"]);
+  });
+});
+
+describe("a whole node", () => {
+  it("installs the check of the other regions' support for shares", async () => {
+    let extensions: Extensions | undefined;
+    const observer = defineFeature({
+      name: "observer",
+      start({ services }: NodeParts) {
+        ({ extensions } = services);
+        return {};
+      },
+    });
+    await using _node = await startDevNode({ features: [...features, observer] });
+    assert.equal(extensions?.shareChecks.length, 1);
   });
 });
