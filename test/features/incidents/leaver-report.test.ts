@@ -248,6 +248,13 @@ describe("the report of an offboarding", () => {
       });
     }
 
+    it("for an undecryptable secret, until the escaped line of a saved file is given", async () => {
+      see(retired);
+      regions.eu.FindCopies = { undecryptable: ["@team/KEY"] };
+      assert.match(await gaps(), /may hold a copy: @team\/KEY/);
+      assert.equal(await gaps("%40team/KEY"), "");
+    });
+
     it("if the regions' digests have different keys", async () => {
       see(retired);
       regions.eu.CompareVersions = { ...compared, digestKey: "own" };

@@ -18,6 +18,7 @@
 // operator has accepted it. These methods also record the match, so that the report can list what
 // was accepted, and warn of an acceptance that matched nothing. The order of calls matters: pass a
 // secret's row and gaps before its finding.
+import { acceptanceLine } from "./acceptance-file.ts";
 
 export const unrecordedAcceptance =
   "The audit log lacks what you accepted, because the node runs an earlier release. Upgrade it.";
@@ -140,7 +141,9 @@ export class Acceptance {
     for (const name of secrets) {
       const folder = this.#givenFolders.find((each) => name.startsWith(each));
       this.#namesWithGap.add(folder ?? name);
-      if (folder !== undefined) this.#record(name, what, folder);
+      // A saved file has the name in its escaped form, such as `%40team/KEY` for `@team/KEY`.
+      const acceptance = folder ?? acceptanceLine(name);
+      if (this.#given.has(acceptance)) this.#record(name, what, acceptance);
       else if (!this.tryAccept(name, what)) open.push(name);
     }
     return open;
