@@ -59,6 +59,15 @@ describe("the definition of an environment", () => {
     assert.equal(await outcomeOf(america.call("SwitchOver", { to })), "region_too_old");
   });
 
+  it("is reported as too new for level 16 if it includes a folder with a leading slash", async () => {
+    const regions = await ProtectedFleet.open();
+    regions.europe.announceLevel(16);
+    const value = valued('{"include":["/shared/"]}');
+    await regions.america.call("CreateSecret", { name: secretId, tags, ...value });
+    await regions.protect();
+    assert.ok((await examples(regions, "release_too_old")).includes("environment dev/"));
+  });
+
   it("reaches an older region as an ordinary secret once it has lost its tag", async () => {
     const regions = await ProtectedFleet.open();
     regions.europe.announceLevel(15);

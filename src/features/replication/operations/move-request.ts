@@ -9,11 +9,11 @@ import { requireKnown } from "../known-regions.ts";
 import { isInScope, type Handover, type MoveOptions } from "../move-primaries.ts";
 import { requireNotRebuilt } from "../peer-gaps.ts";
 import { probe, reached, type RegionWire } from "../region-wire.ts";
-import { since } from "../../../contract/feature-levels.ts";
 import { cancelledBy } from "../../proposals/api.ts";
 import { identityHome } from "../identity-source.ts";
 import { failedReplicas } from "../sending/failed-replicas.ts";
-import { isTooNewFor } from "../sending/packed-item.ts";
+import { isTooNewFor } from "../definition-level.ts";
+import { ownFeatureLevel } from "../../../core/machine/feature-level.ts";
 
 export function optionsOf({ deps }: OperationCall, request: RequestOf<"FailBack">): MoveOptions {
   const { prefix = "", dryRun } = request;
@@ -74,7 +74,7 @@ async function requireStorable(
   options: MoveOptions,
   { region, featureLevel }: { readonly region: string; readonly featureLevel: number },
 ): Promise<void> {
-  if (featureLevel >= since.leadingSlash) return;
+  if (featureLevel >= ownFeatureLevel) return;
   for (const name of await failedReplicas(group.view, region)) {
     const secret = isInScope(options, name) ? group.view.secret(name, "once") : undefined;
     if (secret && isTooNewFor(secret, featureLevel)) throw refuseCall("region_too_old", { region });

@@ -44,8 +44,6 @@ import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
 import type { ProducedKind } from "../../../contract/secret-kinds.ts";
 import { producedKindOf } from "../../../core/secrets/owning-service.ts";
-import { featureNeededToParse } from "../../../contract/environment-definition.ts";
-import { since } from "../../../contract/feature-levels.ts";
 import { EnvironmentSources } from "./environment-sources.ts";
 
 export interface Readiness {
@@ -270,8 +268,8 @@ class Survey {
     for (const [name, kind] of this.#produced) {
       if (featureLevel < kind.since) this.findings.add("release_too_old", `${kind.title} ${name}`);
     }
-    for (const folder of this.sources.environments) {
-      if (featureLevel >= since[featureNeededToParse([folder])]) continue;
+    for (const [folder, needed] of this.sources.environments) {
+      if (featureLevel >= needed) continue;
       this.findings.add("release_too_old", `environment ${folder}`);
     }
     for (const region of linked.length > 0 ? this.#holders : []) {

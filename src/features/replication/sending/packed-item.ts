@@ -32,13 +32,11 @@ import { markTo } from "../../../core/storage/codecs/placement-row.ts";
 import { encodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isFromBackup, touchedAt } from "../deleted-secrets.ts";
 import { without } from "../../../base/objects.ts";
-import { featureNeededToParse } from "../../../contract/environment-definition.ts";
-import { folderOf } from "../../../contract/references.ts";
-import { since } from "../../../contract/feature-levels.ts";
 import { isDefinition } from "../../../core/secrets/commands/accept-definition.ts";
 import type { StateView } from "../../../core/machine/state-view.ts";
 import { identityHome } from "../identity-source.ts";
 import { isExempt } from "../orphans.ts";
+import { isTooNewFor } from "../definition-level.ts";
 
 export interface PackedItem extends Disposable {
   readonly secret: SecretRecord;
@@ -146,15 +144,6 @@ function ifLost(view: StateView, secret: SecretRecord): Fields<"RegionDocument">
     mayBeOrphaned: !isExempt(secret) && explicitCopies(secret).length === 0,
     hasSwitchedOver: returnable === true || expectsReturn === true,
   };
-}
-
-/** An older node would fail to parse the definition, or serve it as a variable. */
-export function isTooNewFor(secret: SecretRecord, featureLevel = 0): boolean {
-  if (!isDefinition(secret)) return false;
-  return (
-    featureLevel <
-    since[featureNeededToParse([folderOf(secret.name), ...(secret.definition?.sources ?? [])])]
-  );
 }
 
 /** A former definition is an ordinary secret, which a region of any level must be able to store. */
