@@ -53,7 +53,7 @@ export async function planDefinitions(
   }
 }
 
-/** Names the linked regions that would receive no definition, if the caller may see them. */
+/** Names the linked regions that are too old for any definition, if the caller may see them. */
 export async function olderRegionWarnings(client: HoldfastClient): Promise<readonly string[]> {
   const checks = [{ action: "holdfast:ListRegions" }];
   if ((await client.checkPermissions({ checks })).allowed[0] !== true) return [];

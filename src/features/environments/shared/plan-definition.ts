@@ -122,14 +122,14 @@ export async function planFirstDefinitions(
 }
 
 /**
- * Returns the definition `before`, extended with the entries of `added`. Each added folder goes to
+ * Returns the definition `before`, extended with the lists of `added`. Each added folder goes to
  * the end of `include`, after the folders that its own definition includes. For example, if
  * `shop/staging/` includes `shared/`, adding it to an empty list gives `shared/, shop/staging/`.
  */
 export async function extendDefinition(
   { client, home }: DefinitionSubject,
   before: Definition,
-  added: Definition,
+  added: Pick<Definition, "include" | "uses" | "allow">,
 ): Promise<Definition> {
   const include = new Set(before.include);
   for (const name of added.include) {
