@@ -27,7 +27,10 @@ import type { FindExpiries } from "./expiries.ts";
 export type Served = CallName | OperationName;
 
 export interface Extensions {
-  /** An operation that no feature serves throws `operation_unimplemented`. */
+  /**
+   * Gives the permissions that each operation requires. If no feature serves an operation, its
+   * entry throws `operation_unimplemented`.
+   */
   readonly requirements: RequirementTable<Served, PendingRequirements>;
   readonly conditions: readonly FindConditions[];
   readonly expiries: readonly FindExpiries[];
@@ -91,9 +94,9 @@ export interface Needs {
  */
 export interface Environments {
   /**
-   * Checks a change that may put a definition into effect. If it does, the hook returns the step
-   * that marks the definition as accepted, which the batch must apply after the secret's other
-   * steps.
+   * If the change gives an environment a new definition, this hook checks the definition and
+   * returns a step that marks it as accepted. The batch must apply that step after the secret's
+   * other steps.
    */
   readonly acceptanceOf: (call: OperationCall, planned: PlannedSecret) => Promise<Step | undefined>;
   /**
@@ -105,7 +108,10 @@ export interface Environments {
     call: Omit<OperationCall, "keyring">,
     command: SecretCommand,
   ) => Promise<Reply | undefined>;
-  /** Runs the checks of environments that a batch requests, and returns their response fields. */
+  /**
+   * A batch can request checks of how it affects environments. This hook runs those checks, and
+   * returns the results as fields of the response.
+   */
   readonly reviewBatch: (
     call: OperationCall,
     request: RequestOf<"ChangeSecrets">,
@@ -153,8 +159,9 @@ export interface SecretKind {
    */
   superuserReader(secret: SecretRecord): Uint8Array;
   /**
-   * Returns the kind under which `cluster exposed` lists the secret, such as "lease", if stolen
-   * keys reveal a produced value that may still work. Returns undefined otherwise.
+   * After a theft of the region's keys, a thief may know a working value of this secret, such as a
+   * leased password. If so, this method returns the word that `cluster exposed` shows for the
+   * secret, such as "lease".
    */
   exposureOf(secret: SecretRecord): string | undefined;
 }
@@ -203,7 +210,10 @@ export interface Evidence {
   readonly reports: ReadonlyMap<string, NodeReport | undefined>;
 }
 
-/** Runs on the leader, and reads a bounded number of rows. Several features may add to a check. */
+/**
+ * Evaluates a feature's health checks on the leader, and must read a bounded number of rows.
+ * Several features may report problems under the name of the same check.
+ */
 export type Checks<Name extends string = never> = (
   evidence: Evidence,
 ) => Promise<Readonly<Record<Name, Verdict>>>;

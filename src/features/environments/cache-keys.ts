@@ -31,10 +31,11 @@ interface CacheKeys {
 }
 
 /**
- * Returns the cache key of a snapshot, which holds the records of an environment's secrets. A
- * snapshot does not depend on the caller's permissions, but it does depend on the region that the
- * request addresses. For example, if `us-west-2` serves the clients of `us-east-1` after a
- * failover, it hides its own secrets from requests that are signed for `us-east-1`.
+ * Returns the cache key of a snapshot, which holds the records of an environment's secrets.
+ *
+ * A snapshot does not depend on the caller's permissions, but it does depend on the region that the
+ * request addresses. For example, after a failover `us-west-2` also serves requests that are signed
+ * for `us-east-1`. Those requests do not see the secrets that belong only to `us-west-2`.
  */
 export function buildSnapshotKey({ caller }: OperationCall, target: Target): string {
   return JSON.stringify([target, caller.principal.signedFor]);
@@ -54,7 +55,8 @@ export function buildCacheKeys(
   const { identity, boundary, session = [] } = effective;
   const layers = [identity, boundary ? [boundary] : [], session];
   const policyIdsByLayer = layers.map((layer) => layer.map(({ policy }) => identifyPolicy(policy)));
-  // Only a cache miss updates the secrets' dates of last access, so each day must have one.
+  // Only a cache miss updates the secrets' dates of last access. The key includes the day, so that
+  // the first read of each day misses.
   const day = Math.floor(now / dayMs);
   const forConditions = [
     buildSnapshotKey(call, target),

@@ -1,6 +1,8 @@
 // Finds and reads the definitions of environments, and says which permissions guard them. The
-// definition of `shop/prod/` is the secret `shop/prod/.environment`. A definition holds no
-// credential, so a caller needs no permission on the key that encrypts it.
+// definition of `shop/prod/` is the secret `shop/prod/.environment`.
+//
+// A caller may see a definition only if they may describe or read that secret. A definition holds
+// no credential, so the caller needs no permission on the key that encrypts it.
 import { unmintedArn } from "../../base/arn.ts";
 import { assert } from "../../base/assert.ts";
 import {

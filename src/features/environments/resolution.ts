@@ -79,7 +79,10 @@ export interface Rules {
    *   the outcome does not reveal whether other secrets exist.
    */
   readonly outside: "reject" | "skip" | "follow" | "readable";
-  /** By default, a reference to a leased secret is rejected unless `outside` is `skip`. */
+  /**
+   * Says how to treat a reference to a leased secret. The default is `skip` if `outside` is `skip`,
+   * and `reject` otherwise.
+   */
   readonly leased?: "reject" | "skip";
   readonly cache?: SourceCache;
   /**
@@ -99,7 +102,7 @@ export interface Link {
   readonly reference: Reference;
   /** The ID is undefined if the resolution did not find the secret or the version. */
   readonly versionId: string | undefined;
-  /** A link is open once its value is decrypted. The references of other links are unknown. */
+  /** A link is open once its value is decrypted. Until then, its references are unknown. */
   isOpen: boolean;
   /** Holds the IDs of the links to which this value refers directly. */
   readonly refersTo: Set<string>;
@@ -407,6 +410,7 @@ export function withSnapshot<Result>(
     if (!isList || !(isRebuilding || error instanceof ResolveError)) throw error;
     throw refuseCall("folders_not_listed", { reason: error.message.replace(/\.$/, "") });
   };
+  // `planUntilApplied` repeats the read with a new snapshot if it throws `records_changed`.
   return planUntilApplied({}, () => take().then(read, failListing)).catch((error: unknown) => {
     if (isList && error instanceof ReadLimitError) failListing(error);
     if (!(error instanceof ResolveError)) throw error;

@@ -1,6 +1,6 @@
-// Finds the sources to which a grant's holder still needs access in order to read the environments
-// that the grant covers. A source is a folder that an environment includes, or a secret that it
-// lists under `uses`.
+// An environment's sources are the folders that it includes, and the secrets that it lists under
+// `uses`. A grant can cover an environment without covering its sources. This file finds the
+// sources that the grant's holder lacks.
 //
 // For example, the environment `shop/prod/` includes the folder `shared/prod/`. A grant to Alice on
 // `shop/` does not cover that source, so she could not read the environment. The response to the
@@ -8,7 +8,8 @@
 // to the readers of `shop/prod/`.
 //
 // The result is only advice, and gives no access. It draws only on the definitions that the caller
-// may describe. A source also counts as missing if the holder's access to it ends before the grant.
+// may describe. A source also counts as missing if the holder's access to it expires before the
+// grant does.
 import { unmintedArn } from "../../base/arn.ts";
 import { epochMs } from "../../base/ids.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
@@ -148,8 +149,8 @@ function findVisibleSources(call: OperationCall, name: string): readonly string[
 }
 
 /**
- * Returns true if the grantee may not access the source, and none of the grantee's policies or
- * grants has an Allow for it.
+ * Decides whether to suggest a grant on the source. The result is true if the grantee may not
+ * access the source, and none of the grantee's policies or grants has an Allow for it.
  *
  * If the grantee has an Allow that a Deny overrides, the result is false. The Deny would override a
  * new grant of `read` too, and the new grant could replace a higher one, such as `manage`.

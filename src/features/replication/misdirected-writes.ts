@@ -53,10 +53,15 @@ export class StandbyWrites implements MisdirectedWrites {
     if (recordRevision === this.#recordRevision) return;
     this.#recordRevision = recordRevision;
     const active = activeRegion(group.view);
-    if (active !== (this.#activeRegion ?? active)) this.#movedMs = clock.monotonicMs();
+    const hasMoved = this.#activeRegion !== undefined && active !== this.#activeRegion;
+    if (hasMoved) this.#movedMs = clock.monotonicMs();
     this.#activeRegion = active;
   }
 
+  /**
+   * Returns whether a move could explain the error. That is so if this region is not active, or if
+   * the secret is a replica because of a standby's rule. Other replicas are always read-only.
+   */
   includes({ refusal: { code, facts } }: RefusedError, { subject }: Caller): boolean {
     if (code !== "replica_read_only") return code === "region_inactive";
     const { view } = this.#node.services.group;

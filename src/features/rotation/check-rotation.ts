@@ -64,6 +64,7 @@ export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotatio
     // As in RotateSecret, a function that the request names runs with the caller's permissions.
     // Otherwise the function runs as the principal who configured the rotation.
     const runsAsOwner = requestedArn === undefined && rotation !== undefined;
+    // As in a real rotation, the function needs no permission to read the rotated secret itself.
     const depsWithoutAuthorization = { ...call.deps, authorize: () => undefined };
     const secrets = new HostedSecrets({
       target: { name, arn },

@@ -5,11 +5,12 @@
 // A new value in the secret proves nothing, because a person can store one without changing the
 // database. A password counts as retired only if all of the following hold:
 //
-// 1. No environment that the caller may read uses the login at an address that rotations miss.
+// 1. Rotations reach every address at which an environment uses the login. Only the environments
+//    that the caller may read are checked.
 // 2. A built-in database function has since rotated the same database user to another password.
 // 3. That rotation gave no warning, and reached every address at which the password was valid.
 // 4. For a single Redis user, which keeps its previous password, two rotations ran in a row.
-// 5. No version that was stored or made current after the rotation can contain the password.
+// 5. Every version stored or made current since that rotation is known to have another password.
 // 6. No failover or restore followed, since either may have lost a write that undid the rotation.
 //
 // For example, Ann read the password of the user `app`, which alternates with `app_clone`. The next

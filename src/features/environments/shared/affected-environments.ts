@@ -3,10 +3,10 @@
 // The generated types make every name optional, although the server always sends it. This file
 // applies the defaults once, so the code that formats the effect never gets an undefined name.
 //
-// The effect lists lock-outs: readers who would lose an environment because they may not read a
-// folder or secret that it begins to need, called a source. A share can prevent a lock-out by
-// granting the source to the environment's readers. The server does not know which shares the
-// client plans to create, so this file removes the lock-outs that those shares will prevent.
+// Suppose that a batch makes `shop/prod/` include `shared/`. If Ann may not read `shared/`, she can
+// then no longer read `shop/prod/`, and the effect reports a lock-out. The client may plan to
+// prevent that with a share, which grants `shared/` to the readers of `shop/prod/`. The server does
+// not know of planned shares, so this file removes the lock-outs that they will prevent.
 import { sharedFolderOf } from "../../../base/share-holders.ts";
 import type {
   BatchEffect,
@@ -20,6 +20,7 @@ import type { Share } from "./shares.ts";
 
 export interface AffectedVariable extends VariableEffect {
   readonly name: string;
+  /** Lists the secrets whose changes would no longer reach the variable. */
   readonly cut: readonly (CutReference & { readonly name: string })[];
 }
 

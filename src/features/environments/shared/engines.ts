@@ -1,5 +1,8 @@
 // Recognizes database engines from names and ports, and recognizes the variables that may hold a
 // database login. For example, both `postgresql` and the port 5432 suggest the engine `postgres`.
+//
+// There is no default engine: an unknown name or port gives undefined, and the caller must handle
+// that.
 
 /**
  * Each key names an engine as its built-in rotation functions do: `postgres` is the prefix of

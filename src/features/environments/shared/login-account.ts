@@ -102,9 +102,9 @@ export function isSameAccount(one: Account, other: Account): boolean {
 /**
  * Whether the login connects to one of the account's addresses as the account's user.
  *
- * A login may omit its user, or the kind of database that implies its port. The account fills those
- * in only if the passwords match. Otherwise MAIL_HOST and MAIL_PASSWORD, for a mail server on the
- * same host, would pass for a login to the database.
+ * A login may not name its user or its database engine. This function assumes the account's user
+ * and engine only if the passwords match. Otherwise MAIL_HOST and MAIL_PASSWORD, for a mail server
+ * on the same host, would pass for a login to the database.
  */
 export function isLoginOf(account: Account, login: Login): boolean {
   const hasPassword = hasPasswordOf(account, login);

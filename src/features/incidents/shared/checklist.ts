@@ -33,7 +33,10 @@ export type RowState = keyof typeof rowStates;
 /** Describes one value or credential that a leaver or a thief knows. */
 export interface KnownItem {
   readonly name: string;
-  /** The line that accepts the item is `name@versionId`, or only the name if this is absent. */
+  /**
+   * An operator accepts the item by writing `name@versionId` in the file for `--accept-file`. If
+   * the item has no version ID, the line is only the name.
+   */
   readonly versionId?: string | undefined;
   /** The row is listed under this title, which defaults to the secret's folder. */
   readonly environment?: string | undefined;

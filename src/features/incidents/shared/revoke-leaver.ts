@@ -21,7 +21,7 @@ import {
 import type { Configured } from "./creations.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
-/** The client waits this long for the revocations to reach a follower. */
+/** Says how often the client checks whether the revocations have reached another region. */
 const replication = { attempts: 12, intervalMs: 250 };
 
 export type LeasedLoginRow = Readonly<

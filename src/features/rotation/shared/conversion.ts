@@ -83,7 +83,10 @@ export function planConversion(
 /** A user or a password in a resolved value, which should become a reference. */
 interface Replacement extends VariableSpan {
   readonly part: "user" | "password";
-  /** The variable under which `loginsIn` lists the login that has this user or password. */
+  /**
+   * Names the login that uses this user or password. If DB_URL gets its user from DB_USER, then
+   * `variable` is DB_USER and `loginVariable` is DB_URL.
+   */
   readonly loginVariable: string;
 }
 
