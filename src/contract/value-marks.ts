@@ -1,8 +1,8 @@
 // Decides how a secret's mark applies to one of its values.
 //
-// The mark is the tag `holdfast:plain`, which declares a value to be a setting and so not
-// sensitive. A tag stays when the value is replaced. The mark `auto` therefore applies only to a
-// value that looks like a setting: if `shop/dev/PORT` changes from `3000` to a password, the new
+// A secret's mark is the value of its tag `holdfast:plain`. The mark `true` declares that the
+// secret is a setting, and so not sensitive. The mark `auto` does so only while the value looks
+// like a setting: if `shop/dev/PORT` changes from `3000` to a password, the tag stays, but the new
 // value is treated as sensitive.
 import { jsonFields, plainValue } from "../base/json-object.ts";
 import { looksLikeSetting } from "./obvious-settings.ts";

@@ -87,7 +87,8 @@ async function readAndStore<Result extends object>(
   cache.misses += 1;
   const keysAtStart = buildCacheKeys(call, read);
   const { tracked, consulted, subject } = trackCall(call);
-  // The response is valid for as long as the snapshot from which the last attempt computed it.
+  // The read may be retried with a new snapshot. Its response stays valid while the last of those
+  // snapshots is valid.
   let validity: Validity = { mark: -1, sources: [] };
   const take = async (): Promise<Snapshot> => {
     const taken = await findOrTakeSnapshot(call, read.target);

@@ -143,12 +143,12 @@ export class Outline {
   }
 
   /**
-   * Returns whether the link may have a value that the outline did not decrypt, and so may have
-   * unknown references. A link that was not decrypted may have a value in two cases:
+   * Returns whether the link could hide further references, because its value was not decrypted.
+   * There are two such cases:
    *
    * 1. The outline found its version, but skipped it, for example for lack of permission.
-   * 2. The outline found no version, but the environment has no definition. Such an environment may
-   *    refer to any secret outside its folders, where the outline may not have looked.
+   * 2. The outline found no version, but the environment has no definition. Such an environment can
+   *    refer to any secret outside its folders, and the outline does not always look there.
    */
   isWithheld({ isOpen, versionId }: Link): boolean {
     return !isOpen && (versionId !== undefined || !hasDefinition(this.snapshot));

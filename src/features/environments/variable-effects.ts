@@ -21,7 +21,7 @@ interface Report {
 
 interface Comparison {
   readonly reports: readonly Report[];
-  /** Counts the affected variables without a report, whose secrets the caller may not see. */
+  /** Counts the affected variables that get no report because their secrets are hidden. */
   readonly hidden: number;
   /** Counts the variables and secrets that could not be checked because a value is unreadable. */
   readonly unchecked: number;

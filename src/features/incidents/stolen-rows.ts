@@ -33,7 +33,10 @@ type Judgement = Omit<StolenRow, "name">;
 
 /** Describes what ListExposures found when it compared the secret's current value. */
 interface Found {
-  /** The kind is "secret", "plain" or "lease". It is absent if nothing stolen was found. */
+  /**
+   * Says what stolen content was found: a sensitive value ("secret"), a setting ("plain") or a
+   * leased login ("lease"). It is absent if none was found.
+   */
   readonly kind?: string;
   /** This is true if the value has changed, but shares some text with a stolen one. */
   readonly isUnverified?: boolean;

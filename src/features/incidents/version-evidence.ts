@@ -89,8 +89,8 @@ export class EvidenceReader {
  * its password does not retire.
  */
 function hasSecondCredential({ text, parts }: OpenedValue): boolean {
-  // Only JSON with a password can be retired, so the value is never binary and the cast is safe.
   if (text === undefined) return true;
+  // The caller passes only a retired database login, which is always JSON with a password.
   const { password } = JSON.parse(text) as { password: string };
   return parts.some(
     ({ kind, field, value }) =>
@@ -124,9 +124,9 @@ function isSetting(
 }
 
 /**
- * Looks for Holdfast's own tokens in a value. A working token counts wherever it appears, as in
- * `Bearer hft_...`. An expired or unknown token counts only if it is the whole value, because the
- * rest of the value could be another credential.
+ * Looks for Holdfast's own tokens in a value. A working token is reported wherever it appears, as
+ * in `Bearer hft_...`. An expired or unknown token is reported only if it is the whole value,
+ * because any other text could be a credential that still works.
  */
 function examineTokens({ deps: { group, clock } }: OperationCall, { text }: OpenedValue): Evidence {
   if (text === undefined) return {};

@@ -60,7 +60,8 @@ export class StandbyWrites implements MisdirectedWrites {
 
   /**
    * Returns whether a move could explain the error. That is so if this region is not active, or if
-   * the secret is a replica because of a standby's rule. Other replicas are always read-only.
+   * the secret is one that the active region replicates to its standby. Any other replica rejects
+   * writes at all times, so a move does not explain its error.
    */
   includes({ refusal: { code, facts } }: RefusedError, { subject }: Caller): boolean {
     if (code !== "replica_read_only") return code === "region_inactive";

@@ -360,7 +360,8 @@ class Planner {
       return cannot(name, `it comes from the shared folder ${current.prefix}`, "shared", current);
     }
     if (current.secret.isRotated === true) return rejectRotated(current);
-    // A rotated secret is never changed. If one also sets the variable, its value applies again.
+    // `current` may override a rotated secret that sets the same variable. That secret is kept, and
+    // supplies the variable after the removal.
     const removed = inOwnFolder.filter(({ secret }) => secret.isRotated !== true);
     for (const { secret, key } of removed) this.#folder.remove(secret.name, key);
 

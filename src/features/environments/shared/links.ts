@@ -80,8 +80,8 @@ export function createVariableLocator(folders: readonly Folder[]): (text: string
 
 /**
  * Returns a reference's value, or the error that stops it from resolving. It calls `onNeed` for
- * each secret that it needs. A renderer caches values, so it may not report the references inside a
- * value a second time.
+ * each secret that it needs. Values are cached, so rendering a value again might not call `onNeed`
+ * for the secrets that the value refers to.
  */
 type Renderer = (
   reference: Reference,

@@ -1,4 +1,5 @@
-// Finds the secrets that still hold something that a leaver has seen. No value leaves a server.
+// Finds the secrets that still hold something that a leaver has seen. A leaver is a person who is
+// being offboarded. No value leaves a server.
 //
 // 1. The audit log gives the sightings: the versions that the leaver has read or written.
 // 2. CompareVersions says whether each of those versions is still in use. It also returns a keyed
@@ -91,7 +92,8 @@ export async function findKnownValues(
 }
 
 function listSightings(activities: readonly RegionActivity[]): Sighting[] {
-  // The ID of an approval's activity is `NAME VERSION`, for the version that the approval wrote.
+  // An activity's `id` is usually a version ID. For ApproveProposal it is `NAME VERSION`, which
+  // names the secret and the version that the approval wrote.
   const approvals = activities.filter(({ operation }) => operation === "ApproveProposal");
   const applied = new Set(approvals.map(({ id }) => id));
   return activities.flatMap(({ target: name = "", id, operation, lastDate, region }) => {
