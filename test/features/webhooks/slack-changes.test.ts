@@ -58,9 +58,10 @@ describe("a Slack webhook", () => {
     const created = ["dev/a", "prod/hidden", ...names].map((name) => ({ name, action: "create" }));
     const changes = [...created, { name: "prod/old", action: "delete" }];
     await node.call("ChangeSecrets", { clientRequestToken: token(1), changes });
-    receiver.respond = () => 503;
+    // The retry hangs. Otherwise another one could still be on its way when the receiver recovers.
+    receiver.respond = () => (receiver.attempts.length === 1 ? 503 : "hang");
     const first = deliver();
-    await until("an attempt has failed", () => receiver.attempts.length > 0);
+    await until("a failed attempt is retried", () => receiver.attempts.length > 1);
     await first[Symbol.asyncDispose]();
     receiver.respond = () => 204;
     await using _second = deliver();
