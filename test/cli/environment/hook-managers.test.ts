@@ -10,6 +10,11 @@ import { startDevNode, type DevNode } from "../dev-node.ts";
 
 const key = "sk_test_9bQ27LmzXcVtRnwe";
 const tools = join(packageFolder(), "node_modules/.bin");
+// npm puts this checkout's own `holdfast` on the PATH, where a user's Git would find none.
+const PATH = String(process.env["PATH"])
+  .split(":")
+  .filter((each) => each !== tools)
+  .join(":");
 const guide = readFileSync(join(packageFolder(), "docs/guides/scan.md"), "utf8");
 const blocks = Array.from(guide.matchAll(/^```\w+\n(.*?)^```/gms), ([, block = ""]) => block);
 const managers = {
@@ -41,7 +46,7 @@ describe("the commit hook", () => {
   async function shell(script: string) {
     await using run = new Background(
       ["sh", "-ec", script],
-      { ...node.environment, HOME: home },
+      { ...node.environment, HOME: home, PATH },
       root,
     );
     return { exitCode: await run.ending, printed: run.stdout + run.stderr };
