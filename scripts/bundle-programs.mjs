@@ -80,7 +80,8 @@ async function bundleGroup(group, programs) {
       chunkFileNames: "[name]-[hash].cjs",
       codeSplitting: { groups: separateChunks[group] },
       comments: false,
-      // Only local variables get short names. Stack traces keep their function names and lines.
+      // Local variables and `#private` members get short names. A stack trace still names its
+      // classes, functions and public methods, and points to a line of readable code.
       minify: {
         compress: false,
         mangle: { toplevel: false, keepNames: true },
