@@ -7,6 +7,7 @@ import { describe, it } from "mocha";
 import { stringify } from "yaml";
 import { Scanner } from "../../../src/features/scan/shared/scanner.ts";
 import { KnownValues } from "../../../src/features/scan/shared/values.ts";
+import { packageFolder } from "../../../src/base/package-folder.ts";
 
 const hex = (unit: string): string => unit.charCodeAt(0).toString(16).padStart(4, "0");
 const continued = (text: string): string => text.replaceAll("\\n", "\\n\\\n    ");
@@ -33,7 +34,7 @@ const inPython = [
 const names = [...Object.keys(inNode), ...inPython];
 
 function encodeAll(jobs: readonly (readonly [encoder: string, text: string])[]): string[] {
-  const script = join(import.meta.dirname, "../../../test/features/scan/scan-encoders.py");
+  const script = join(packageFolder(), "test/features/scan/scan-encoders.py");
   const input = JSON.stringify(jobs.filter(([name]) => inPython.includes(name)));
   const output = execFileSync("python3", [script], { input, maxBuffer: 1 << 28 });
   const results = JSON.parse(output.toString()) as string[];
