@@ -80,6 +80,7 @@ async function bundleGroup(group, programs) {
       chunkFileNames: "[name]-[hash].cjs",
       codeSplitting: { groups: separateChunks[group] },
       comments: false,
+      footer: group === "node" ? plainExports : "",
       // Local variables and `#private` members get short names. A stack trace still names its
       // classes, functions and public methods, and points to a line of readable code.
       minify: {
@@ -101,6 +102,23 @@ async function bundleGroup(group, programs) {
     group === "cli" ? [...compile, ...eagerChunks(chunks)] : [...nodeOptionsFor(""), ...compile];
   await promisify(execFile)(process.execPath, args);
   return chunks.flatMap(({ moduleIds }) => moduleIds.map((id) => relative(".", id)));
+}
+
+/**
+ * Rolldown exports each name of a shared chunk through a getter, in case its value changes. Much of
+ * a node's request path is in such a chunk, and the getters cost a few percent of every call. Our
+ * modules export only constants, which the linter enforces, so their chunks export the values.
+ *
+ * @param {import("rolldown").RenderedChunk} chunk
+ */
+function plainExports({ isEntry, isDynamicEntry, moduleIds, exports }) {
+  if (isEntry || isDynamicEntry || !moduleIds.some(isOurModule)) return "";
+  return `module.exports = { ${exports.map((name) => `${name}: exports.${name}`).join(", ")} };`;
+}
+
+/** @param {string} id */
+function isOurModule(id) {
+  return id.startsWith(resolve("dist"));
 }
 
 /**
@@ -209,8 +227,7 @@ function withMinifiedLibraries() {
     async generateBundle(_options, files) {
       for (const chunk of Object.values(files).filter((file) => file.type === "chunk")) {
         const isGenerated = chunk.name === "generated";
-        const isOurs = chunk.moduleIds.some((id) => id.startsWith(resolve("dist")));
-        if (isOurs && !isGenerated) continue;
+        if (chunk.moduleIds.some(isOurModule) && !isGenerated) continue;
         // With a format, the names at the top level are shortened too.
         /** @type {import("esbuild").TransformOptions} */
         const names = isGenerated ? { format: "cjs" } : { keepNames: true };

@@ -75,6 +75,10 @@ export default {
   rules: {
     "no-barrel": forbid("ExportAllDeclaration", "Import from the file that declares it."),
     "no-default-export": forbid("ExportDefaultDeclaration", "Use a named export."),
+    "no-mutable-export": forbid(
+      "ExportNamedDeclaration > VariableDeclaration[kind!='const']",
+      "A bundle exports the first value only. Export a constant, or a function that returns the value.",
+    ),
     "no-boolean-parameter": forbid(
       ":function > Identifier.params[typeAnnotation.typeAnnotation.type='TSBooleanKeyword']",
       "A bare `true` is unreadable at the call site. Take a string union, or write two functions.",

@@ -45,6 +45,12 @@ describe("the linter", () => {
     assert.deepEqual(await reported("no-unchecked-write", "cli/new.ts", lines), writes);
   });
 
+  it("rejects an exported variable, whose later values a bundle would not export", async () => {
+    const lines = ["export let count = 0;", "export const limit = 1;", "let own = 0;"];
+
+    assert.deepEqual(await reported("no-mutable-export", "base/new.ts", lines), [lines[0]]);
+  });
+
   it("refuses to compare a credential like any other value", async () => {
     const lines = [
       "shown.token === kept.token;",
