@@ -231,20 +231,24 @@ function requireCommitted(
   throw new OpenError("not_authentic");
 }
 
-interface BlobKeys extends Disposable {
+/** The two keys of one blob. Disposing wipes them. */
+class BlobKeys implements Disposable {
   readonly box: Uint8Array;
   readonly commitment: Uint8Array;
+
+  constructor(derived: ArrayBuffer) {
+    this.box = new Uint8Array(derived, 0, keyBytes);
+    this.commitment = new Uint8Array(derived, keyBytes);
+  }
+
+  [Symbol.dispose](): void {
+    this.box.fill(0);
+    this.commitment.fill(0);
+  }
 }
 
 function deriveKeys(key: SecretKey, salt: Uint8Array, context: Uint8Array): BlobKeys {
-  const derived = hkdfSync("sha256", key.reveal(), salt, infoOf(context), 2 * keyBytes);
-  return {
-    box: new Uint8Array(derived, 0, keyBytes),
-    commitment: new Uint8Array(derived, keyBytes),
-    [Symbol.dispose]: () => {
-      new Uint8Array(derived).fill(0);
-    },
-  };
+  return new BlobKeys(hkdfSync("sha256", key.reveal(), salt, infoOf(context), 2 * keyBytes));
 }
 
 /**

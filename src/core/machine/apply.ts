@@ -28,7 +28,7 @@ import type { SecretChange, SecretRecord, SecretTarget } from "../secrets/secret
 export function applyCommand(view: StateView, envelope: Envelope): Applied {
   const { at, command } = envelope;
   const before = view.counters();
-  const now = { ...before, lastAt: at > before.lastAt ? at : before.lastAt };
+  const now = at > before.lastAt ? { ...before, lastAt: at } : before;
   const { changes, outcome, counters } = applyAt(view, command, now);
   const history = recordHistory(view, changes, envelope, now.lastAt);
   return { changes: changes.concat(history, countersRow(before, counters)), outcome };
