@@ -79,6 +79,19 @@ describe("what a command says", () => {
     assert.equal((await run("diff shop/dev/ shop/prod/")).exitCode, 0);
   });
 
+  it("says once that a comparison could not read values, and gives a script each error", async () => {
+    const token = await tokenOf("lister");
+    await node.holdfast("access grant lister list shop/");
+
+    const table = await run("diff shop/dev/ shop/prod/ -o table", token);
+    const rows = await run("diff shop/dev/ shop/prod/ -o text", token);
+
+    assert.equal(table.exitCode, 1);
+    assert.match(table.stdout, /unreadable │\n└.*\nYou may not read the values that are marked/);
+    assert.doesNotMatch(table.stdout, /not authorized/);
+    assert.match(rows.stdout, /^db\t.*unreadable\t.*not authorized/m);
+  });
+
   it("takes the ARN of a secret for no mistyped folder", async () => {
     await tokenOf("by-arn");
     const { arn } = await node.client.describeSecret({ secretId: "shop/dev/db" });

@@ -1,7 +1,8 @@
 // `holdfast apply`, `copy`, `diff` and `restore`, and `secret history` and `rollback`. The work is
 // in ../changes, which loads only when one of them runs.
 import { Option, type Command } from "commander";
-import type { CopyOptions, DiffOptions } from "../changes/compare.ts";
+import type { CopyOptions } from "../changes/copy.ts";
+import type { DiffOptions } from "../changes/diff.ts";
 import type { ApplyPlanOptions } from "../changes/plan.ts";
 import type { RestoreOptions, RollbackOptions } from "../changes/undo.ts";
 import { command, secretArgument } from "../core/command.ts";
@@ -58,7 +59,7 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
           `For environments, use ${quotedCommand("promote", source, destination)}`,
         );
       }
-      const { copy } = await import("../changes/compare.ts");
+      const { copy } = await import("../changes/copy.ts");
       return copy([source, destination], options, self);
     }),
 
@@ -79,7 +80,7 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
         const { diffEnvironments } = await import("../environment/promote.ts");
         return diffEnvironments([left, right], options, self);
       }
-      const { diff } = await import("../changes/compare.ts");
+      const { diff } = await import("../changes/diff.ts");
       return diff([left, right], options, self);
     }),
 

@@ -13,7 +13,7 @@ import {
   formatOrigin,
   type Variable,
 } from "../../features/environments/shared/variables.ts";
-import type { DiffOptions } from "../changes/compare.ts";
+import type { DiffOptions } from "../changes/diff.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { referenceTo } from "../../features/environments/shared/binding.ts";

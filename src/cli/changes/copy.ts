@@ -1,227 +1,29 @@
-// `holdfast diff` and `holdfast copy`: both pair the secrets of two locations by name.
+// `holdfast copy`: plans the changes that make one location like another.
 import type { Command } from "commander";
-import {
-  canonicalJson,
-  compactJson,
-  jsonFields,
-  jsonObject,
-  plainValue,
-} from "../../base/json-object.ts";
-import type { HoldfastClient } from "../../client/client.ts";
+import { jsonObject } from "../../base/json-object.ts";
 import { referencesInto } from "../../features/environments/shared/links.ts";
 import { folderOf } from "../../contract/references.ts";
-import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
-import { CommandFailure, UsageError } from "../core/errors.ts";
+import { UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { withChosenKeys, withFields, type Fields } from "./chosen-keys.ts";
+import { differences, type Difference } from "./diff.ts";
 import { openBoth, type Location } from "./locations.ts";
 import { applyPlan, type ApplyPlanOptions, type PlanItem } from "./plan.ts";
-import {
-  forEachSecret,
-  leasedFailure,
-  readProblem,
-  readValue,
-  secretsUnder,
-  userTags,
-  type ListedSecret,
-} from "./read-secrets.ts";
-import { isSameValue, type Value } from "../../features/undo/shared/values.ts";
-import { labelsOf } from "../../contract/version-labels.ts";
-import { warnOfEmpty } from "../guesses/names.ts";
-import { warnIfPartial } from "../core/partial-list.ts";
+import { forEachSecret, readProblem, userTags, type ListedSecret } from "./read-secrets.ts";
+import type { Value } from "../../features/undo/shared/values.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import {
   definitionTag,
   isMarkedAsDefinition,
   definitionSources,
 } from "../../contract/environment-definition.ts";
-
-export interface DiffOptions {
-  readonly showValues?: true;
-  readonly exitCode?: true;
-}
+import { type Pair, pairsOf, live, withoutLeased, currentOf, valueOf, nothingAt } from "./pairs.ts";
 
 export interface CopyOptions extends ApplyPlanOptions {
   readonly key?: readonly string[];
   readonly overwrite?: true;
   readonly withTags?: true;
   readonly kmsKey?: string;
-}
-
-/** By the part of the name after the location's. */
-async function secretsAt({ client, name, isPrefix }: Location): Promise<Map<string, ListedSecret>> {
-  const secrets = isPrefix ? await secretsUnder(client, name) : await described(client, name);
-  return new Map(secrets.map((secret) => [secret.name.slice(name.length), secret]));
-}
-
-async function described(client: HoldfastClient, name: string): Promise<ListedSecret[]> {
-  try {
-    const secret = await client.describeSecret({ secretId: name });
-    return [{ ...secret, name, secretVersionsToStages: secret.versionIdsToStages }];
-  } catch (error) {
-    if ((error as { code?: unknown }).code === "secret_not_found") return [];
-    throw error;
-  }
-}
-
-interface Pair {
-  /** The common end of the two names. */
-  readonly suffix: string;
-  readonly left: ListedSecret | undefined;
-  readonly right: ListedSecret | undefined;
-}
-
-async function pairsOf(
-  left: Location,
-  right: Location,
-  self: Command,
-): Promise<{ readonly pairs: readonly Pair[]; readonly partial: readonly Location[] }> {
-  if (left.isPrefix !== right.isPrefix) {
-    throw new UsageError(
-      "One location is a prefix and the other is a name: end both with / or *, or neither",
-    );
-  }
-  const [lefts, rights] = await Promise.all([secretsAt(left), secretsAt(right)]);
-  const partial: Location[] = [];
-  for (const side of left.isPrefix ? [left, right] : []) {
-    if (await warnIfPartial(side.client, side.name, self)) partial.push(side);
-  }
-
-  const pairs = [...new Set([...lefts.keys(), ...rights.keys()])]
-    .sort()
-    .map((suffix) => ({ suffix, left: lefts.get(suffix), right: rights.get(suffix) }));
-  return { pairs, partial };
-}
-
-function live(secret: ListedSecret | undefined): ListedSecret | undefined {
-  return secret?.deletedDate === undefined ? secret : undefined;
-}
-
-/** Without the pairs that have a leased secret on either side. It warns of each. */
-function withoutLeased<Each extends Pair>(pairs: readonly Each[], self: Command): Each[] {
-  return pairs.filter(({ suffix, left, right }) => {
-    const leased = [live(left), live(right)].find(isLeased);
-    if (leased === undefined) return true;
-    // It is all that the command was to do.
-    if (suffix === "" && pairs.length === 1) throw leasedFailure(leased.name);
-    printWarning(`Skipped ${leased.name}: ${leasedReason}.`, self);
-    return false;
-  });
-}
-
-function currentOf(secret: ListedSecret | undefined): string | undefined {
-  return labelsOf(secret?.secretVersionsToStages).get("AWSCURRENT");
-}
-
-/** The version that was listed. Empty for a secret without a value. */
-async function valueOf({ client }: Location, secret: ListedSecret | undefined): Promise<Value> {
-  const versionId = currentOf(secret);
-  return versionId === undefined ? {} : await readValue(client, secret?.arn ?? "", versionId);
-}
-
-function nothingAt(text: string): CommandFailure {
-  return new CommandFailure(
-    "secret_not_found",
-    `There is no secret at ${text}`,
-    /[/*]$/.test(text)
-      ? `Run ${quotedCommand("secret list")} to see the secrets.`
-      : "End a location with / or * to make it a prefix.",
-  );
-}
-
-interface Difference {
-  readonly Key?: string;
-  readonly Difference: string;
-  readonly Left?: string | undefined;
-  readonly Right?: string | undefined;
-  readonly Error?: string;
-}
-
-export async function diff(
-  texts: readonly [string, string],
-  { showValues, exitCode }: DiffOptions,
-  self: Command,
-): Promise<Output> {
-  const both = await openBoth(texts, self);
-  using left = both[0];
-  using right = both[1];
-  const { pairs: all, partial } = await pairsOf(left, right, self);
-  const isPartial = partial.length > 0;
-  const pairs = all.filter((pair) => live(pair.left) ?? live(pair.right));
-  if (pairs.length === 0) throw nothingAt(texts.join(" or "));
-  const unmatched = [left, right].find(
-    (side) => side.isPrefix && pairs.every((pair) => !live(side === left ? pair.left : pair.right)),
-  );
-  if (unmatched && !partial.includes(unmatched)) {
-    await warnOfEmpty(unmatched.client, unmatched.name, self);
-  }
-  const compare = async (one?: ListedSecret, other?: ListedSecret): Promise<Difference[]> => {
-    const side = sideOf(one, other);
-    if (side !== "changed" && showValues !== true) return [{ Difference: side }];
-    const values = await Promise.all([valueOf(left, one), valueOf(right, other)]);
-    return side === "changed" ? differences(...values) : [wholeValues(side, ...values)];
-  };
-  // Each folder has its own definition, which `copy` does not replace either.
-  const compared =
-    left.isPrefix && left.name !== right.name ? pairs.filter(hasOrdinarySecret) : pairs;
-  const found = await forEachSecret(withoutLeased(compared, self), async (pair) => {
-    const rows = await compare(live(pair.left), live(pair.right)).catch(
-      (error: unknown): Difference[] => [{ Difference: "unreadable", Error: readProblem(error) }],
-    );
-    const Name = left.isPrefix ? pair.suffix : left.name;
-    return rows.map(({ Left, Right, ...row }) => ({
-      Name,
-      ...row,
-      ...(showValues && { Left, Right }),
-    }));
-  });
-  const rows = found.flat();
-  const hasErrors = rows.some((row) => row.Error !== undefined);
-  const more = [...(showValues ? ["Left", "Right"] : []), ...(hasErrors ? ["Error"] : [])];
-  return {
-    json: { Differences: rows },
-    columns: ["Differences", "Name", "Key", "Difference", ...more],
-    ...(rows.length === 0 && {
-      text: isPartial ? "No differences in what you may see." : "No differences.",
-    }),
-    isFailure:
-      hasErrors || isPartial || unmatched !== undefined || (exitCode === true && rows.length > 0),
-  };
-}
-
-function hasOrdinarySecret({ left, right }: Pair): boolean {
-  return [left, right].some((each) => each !== undefined && !isMarkedAsDefinition(each));
-}
-
-function sideOf(left: unknown, right: unknown): string {
-  if (left === undefined) return "only right";
-  return right === undefined ? "only left" : "changed";
-}
-
-/** A row for each top-level key that differs if both values are JSON objects; otherwise one row. */
-function differences(left: Value, right: Value): Difference[] {
-  if (isSameValue(left, right)) return [];
-  const [lefts, rights] = [left, right].map(({ secretString = "" }) => jsonFields(secretString));
-  if (lefts === undefined || rights === undefined) return [wholeValues("changed", left, right)];
-  const rows = [...new Set([...lefts.keys(), ...rights.keys()])].sort().flatMap((Key) => {
-    const [one, other] = [lefts.get(Key), rights.get(Key)];
-    if (canonicalJson(one) === canonicalJson(other)) return [];
-    // 5432 and "5432" must not look alike.
-    const show =
-      one?.startsWith('"') === false || other?.startsWith('"') === false ? compactJson : plainValue;
-    return [
-      { Key, Difference: sideOf(one, other), Left: one && show(one), Right: other && show(other) },
-    ];
-  });
-  return rows.length === 0 ? [wholeValues("formatting", left, right)] : rows;
-}
-
-function wholeValues(Difference: string, left: Value, right: Value): Difference {
-  const [Left, Right] = [left, right].map(
-    ({ secretString, secretBinary }) =>
-      secretString ?? (secretBinary && Buffer.from(secretBinary).toString("base64")),
-  );
-  return { Difference, Left, Right };
 }
 
 export async function copy(
