@@ -110,6 +110,7 @@ export type ForwardedResponse = {
   /** The request's subject as resolved by the leader, for the forwarding node's audit trail. */
   readonly subject?: {
     readonly secret?: string | undefined;
+    readonly key?: { readonly arn: string } | undefined;
     readonly grantsAccessTo?: string | undefined;
     readonly protection?: ProtectionOutcome | undefined;
     readonly reads?: readonly Readonly<Record<"arn" | "versionId", string>>[] | undefined;

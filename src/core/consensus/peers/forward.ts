@@ -112,12 +112,12 @@ async function send(
   }
 }
 
-function responseFrom(reply: HandOverReply): ForwardedResponse {
-  const [secret, grantsAccessTo] = [
-    reply.secretArn ?? undefined,
-    reply.grantsAccessTo ?? undefined,
-  ];
-  const reads = reply.reads?.map(({ arn, versionId }) => ({
+/** Undefined if the leader has found out nothing that the audit record needs. */
+function decodeSubject(reply: HandOverReply): ForwardedResponse["subject"] {
+  const secret = reply.secretArn ?? undefined;
+  const key = typeof reply.keyArn === "string" ? { arn: reply.keyArn } : undefined;
+  const grantsAccessTo = reply.grantsAccessTo ?? undefined;
+  const reads = unlessEmpty(reply.reads)?.map(({ arn, versionId }) => ({
     arn: arn ?? "",
     versionId: versionId ?? "",
   }));
@@ -127,14 +127,19 @@ function responseFrom(reply: HandOverReply): ForwardedResponse {
     overriddenEnvironments,
     isProtectionUnchecked,
   };
-  const about = {
+  if ((secret ?? key ?? grantsAccessTo ?? reads ?? protection) === undefined) return undefined;
+  return {
     secret,
     grantsAccessTo,
-    ...(reads?.[0] && { reads }),
+    ...(key && { key }),
+    ...(reads && { reads }),
     ...(protection && { protection }),
   };
-  const subject =
-    (secret ?? grantsAccessTo ?? about.reads ?? protection) === undefined ? {} : { subject: about };
+}
+
+function responseFrom(reply: HandOverReply): ForwardedResponse {
+  const decoded = decodeSubject(reply);
+  const subject = decoded && { subject: decoded };
   if (reply.refusal) return { ok: false, refusal: refusalFrom(reply.refusal), ...subject };
   // The leader responded, so it may have executed the request.
   if (!reply.body) throw refuseCall("outcome_unknown", { reason: "leader_unreachable" });

@@ -329,6 +329,7 @@ function refusalTo({ code, facts }: Refusal): { code: string; factsJson: string 
 function replyOf(response: ForwardedResponse): HandOverReply {
   const subject = {
     secretArn: response.subject?.secret,
+    keyArn: response.subject?.key?.arn,
     grantsAccessTo: response.subject?.grantsAccessTo,
     reads: [...(response.subject?.reads ?? [])],
     overriddenEnvironments: [...(response.subject?.protection?.overriddenEnvironments ?? [])],

@@ -219,10 +219,8 @@ export class Dispatcher {
 }
 
 function subjectField(subject: RequestSubject): Pick<ForwardedResponse, "subject"> {
-  return (subject.secret ?? subject.grantsAccessTo ?? subject.reads ?? subject.protection) ===
-    undefined
-    ? {}
-    : { subject };
+  const { secret, key, grantsAccessTo, reads, protection } = subject;
+  return (secret ?? key ?? grantsAccessTo ?? reads ?? protection) === undefined ? {} : { subject };
 }
 
 class CallInHand implements OperationCall {
