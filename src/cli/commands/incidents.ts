@@ -141,6 +141,7 @@ async function whoCan(
   // The file holds only rows, so whatever it lacks goes to standard error.
   const gaps = report.verdict.gaps.concat(holdNotices.get(self) ?? []);
   for (const gap of gaps) printWarning(`Incomplete. ${gap}`, self);
+  for (const note of report.notes) printWarning(note, self);
   return { text: report.tables.map((table) => table.csv?.()).join(""), isFailure: gaps.length > 0 };
 }
 

@@ -161,6 +161,13 @@ describe("the reports about an environment", () => {
     assert.match(await ok("access who-can =1+1 --csv"), /^'=1\+1,/m);
   });
 
+  for (const form of ["", " --csv"]) {
+    it(`say that an environment's list${form} lacks the readers of a part`, async () => {
+      const said = await ok(`access who-can APP/prod/${form}`);
+      assert.match(said, /only some of its secrets .*access grants --prefix APP\/prod\//);
+    });
+  }
+
   it("are not both CSV and JSON", async () => {
     assert.equal((await admin.here("access who-can APP/prod/ --csv --output json")).exitCode, 2);
   });

@@ -10,6 +10,7 @@ import {
   type Row,
 } from "./inquiry.ts";
 import { isoTime } from "./coverage.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { csvText } from "../../../contract/csv.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 
@@ -43,10 +44,16 @@ export async function whoCan(inquiry: Inquiry, secretId: string, asked?: string)
       }
     }
   });
-  const title =
-    action === undefined && named.endsWith("/")
-      ? `May read ${named}`
-      : `May call ${action ?? "GetSecretValue"} on ${named}`;
+  const isEnvironment = action === undefined && named.endsWith("/");
+  if (isEnvironment) {
+    const grants = quotedCommand("access grants", { prefix: named });
+    inquiry.notes.add(
+      `Those who may read only some of its secrets are not listed. To find them, run ${grants}, or ask about one secret.`,
+    );
+  }
+  const title = isEnvironment
+    ? `May read all of ${named}`
+    : `May call ${action ?? "GetSecretValue"} on ${named}`;
   const sorted = [...rows].sort().map(([, row]) => row);
   const csv = (): string => formatAccessCsv(sorted, secretId, action);
   return inquiry.report([{ name: "Access", title, rows: sorted, csv }], rows.size);
