@@ -141,6 +141,12 @@ export function printWarning(message: string, command: Command): void {
   else void printEscaped("stderr", text);
 }
 
+/** One line on standard error that reports no problem. In JSON, it has the form of a warning. */
+export function printNotice(message: string, command: Command): void {
+  if (formatOf(command) === "json") printWarning(message, command);
+  else void printEscaped("stderr", `holdfast: ${oneLine(message)}\n`);
+}
+
 /** Prints each message that is present. */
 export function printEachWarning(
   messages: readonly (string | undefined)[],

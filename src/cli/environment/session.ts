@@ -111,6 +111,14 @@ export class Session implements Disposable {
     await this.#read((secret) => wanted.has(secret));
   }
 
+  /** Adds to `unreadable` without a read, so that nothing is denied or audited. */
+  async findUnreadable(secrets: Iterable<Pick<FolderSecret, "name">>): Promise<void> {
+    const names = new Set(Array.from(secrets, ({ name }) => name));
+    for (const name of await unreadableAmong(this.client, [...names])) {
+      this.unreadable.set(name, `You may not read ${name}.`);
+    }
+  }
+
   async #read(isWanted: (secret: FolderSecret, prefix: string) => boolean): Promise<void> {
     const wanted = new Set(
       this.folders.flatMap(({ prefix, secrets }) =>
@@ -119,10 +127,7 @@ export class Session implements Disposable {
         ),
       ),
     );
-    const names = Array.from(wanted, ({ name }) => name);
-    for (const name of await unreadableAmong(this.client, names)) {
-      this.unreadable.set(name, `You may not read ${name}.`);
-    }
+    await this.findUnreadable(wanted);
     const withValue = async (secret: FolderSecret): Promise<FolderSecret> => {
       const { name: secretId } = secret;
       if (!wanted.has(secret) || this.unreadable.has(secretId)) return secret;
@@ -214,7 +219,7 @@ export class Session implements Disposable {
       ...this.partial.values(),
       ...empty.map(({ prefix }) =>
         this.definition
-          ? `The included folder ${prefix} has no secret and no definition in this region.`
+          ? `The included folder ${prefix} needs a secret or a definition in this region.`
           : `${emptyShared(prefix)}.`,
       ),
       ...unknown.map(({ name }) => `You cannot read ${name}, so its variables are not known.`),

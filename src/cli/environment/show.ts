@@ -86,6 +86,10 @@ export async function list(
   );
   await session.read(shown.map(({ name }) => name));
   if (options.showValues) await session.attemptUnreadable();
+  else if (session.unreadable.size > 0) {
+    // If only the settings were marked, the passwords would look readable.
+    await session.findUnreadable(Array.from(session.variables.values(), ({ secret }) => secret));
+  }
   const rows = new Map(
     Array.from(session.variables, ([name, each]) => [name, rowOf(each, session)]),
   );

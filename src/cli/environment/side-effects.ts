@@ -51,6 +51,6 @@ export async function missingDefinition({
   });
   if (others.length === 0 || others.some((each) => home.startsWith(each))) return [];
   return [
-    `${home} is a plain folder in this region, not an environment, so it inherits no variables and applications cannot load it as an environment. To make it one, run ${quotedCommand("env create", home)}.`,
+    `${home} is a plain folder in this region, not an environment, so it inherits no variables, and AWS clients cannot read it as one secret. To make it one, run ${quotedCommand("env create", home)}.`,
   ];
 }

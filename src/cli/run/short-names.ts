@@ -17,7 +17,7 @@ import type { CliCommand } from "../core/command.ts";
 import { allPages, connect, peekClientOptions } from "../core/connection.ts";
 import { isCallError, isSettingsError, unlessDenied, UsageError } from "../core/errors.ts";
 import { findShortName, type FolderParameter, type Reading } from "../core/folder-parameters.ts";
-import { printWarning } from "../core/output.ts";
+import { printNotice, printWarning } from "../core/output.ts";
 import type { Project } from "./project-file.ts";
 import { findFolderProject, findProject } from "./project.ts";
 
@@ -36,7 +36,7 @@ export async function expandIn(
         expanded.push(value);
         continue;
       }
-      if (reading !== "environment") printWarning(`Using ${full} for ${name}.`, command);
+      if (reading !== "environment") printNotice(`Using ${full} for ${name}.`, command);
       expanded.push(value.slice(0, -name.length) + full);
     }
     const inShapeOf = (given: unknown) => (Array.isArray(given) ? expanded : expanded[0]);

@@ -45,7 +45,8 @@ function findProblems({ holder = "", prefix = "", shareCheck }: GrantDescription
   const share = `The share of ${prefix} with the readers of ${folderOfReaders(holder) ?? holder}`;
   const ending = `run ${quotedCommand("access revoke", holder, prefix)}.`;
   if (isUnused === true) {
-    return [warningOf(`${share} is needed by no environment.`, `To end it, ${ending}`)];
+    const advice = `Unless it is for environments that come and go, such as previews, ${ending}`;
+    return [warningOf(`${share} is needed by no environment.`, advice)];
   }
   const remedy = `Move the shared values to a folder of their own, share that, and ${ending}`;
   const problems: Problem[] = [];

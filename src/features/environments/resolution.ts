@@ -381,8 +381,7 @@ export function describeMissingFolders({ folders }: Snapshot): readonly string[]
     .slice(0, -1)
     .filter(({ definition, members }) => !definition && !members.some(givesVariables))
     .map(
-      ({ prefix }) =>
-        `The included folder ${prefix} has no secret and no definition in this region`,
+      ({ prefix }) => `The included folder ${prefix} needs a secret or a definition in this region`,
     );
 }
 

@@ -48,7 +48,7 @@ describe("the short name of an environment", () => {
 
   it("is granted, listed and revoked", async () => {
     const said = await ok(`access grant ${ann} read prod-APP previews/12`);
-    assert.match(said, /Using APP\/prod-APP\/ for prod-APP\./);
+    assert.match(said, /^holdfast: Using APP\/prod-APP\/ for prod-APP\./m);
     assert.deepEqual(await granted(), ["APP/previews/12/", "APP/prod-APP/"]);
     assert.match(await ok("access grants --prefix prod-APP"), /user\/APP/);
     await ok(`access revoke ${ann} prod-APP previews/12`);
