@@ -66,7 +66,10 @@ export function conditionKeyReference(): string {
       ["All", keyList([...Object.keys(globalKeyReaders), "aws:PrincipalTag"])],
       ["All on an existing secret", keyList(common)],
       ...ofActions,
-      [code("kms:*"), keyList([...tagKeys, ...Object.keys(kmsReaders)])],
+      [
+        code("kms:*"),
+        keyList([...tagKeys, ...Object.keys(kmsReaders), "kms:EncryptionContext:NAME"]),
+      ],
       [code("sts:*"), keyList([...tagKeys, ...Object.keys(roleKeyReaders)])],
       [code("holdfast:*"), keyList([...new Set([...tagKeys, ...common])])],
     ],
