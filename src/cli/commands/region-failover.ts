@@ -312,7 +312,7 @@ function riskText({ from = "", heardAt }: FailOverResponse): string {
   return (
     `Last contact with ${from}: ${last}. Writes that it had not replicated by then are missing ` +
     "here. If it is still running, it accepts writes until it learns of the failover; they become orphans. " +
-    "Its pending proposals for what moves are cancelled: propose them again here.\n"
+    "Its pending proposals for these secrets are cancelled: propose them again here.\n"
   );
 }
 

@@ -20,12 +20,14 @@ const requestDenials = {
 };
 
 export const grantErrors = {
-  grant_exceeds_own: error<Decided>(
+  grant_exceeds_own: error<Decided & { readonly ownEndsAt?: string }>(
     accessDenied,
-    ({ decision }) =>
-      "Name a narrower folder, a shorter time or a holder with your boundary, or ask an administrator. You can grant only what you have: " +
-      "a manage grant that lasts at least as long, is not from an access request, and is not limited " +
-      `anywhere in the folder, or in what is shared with it, by a boundary, or by a Deny in your policies or those of its secrets and keys${decisionNote(decision)}.`,
+    ({ decision, ownEndsAt }) =>
+      ownEndsAt === undefined
+        ? "Name a narrower folder, a shorter time or a holder with your boundary, or ask an administrator. You can grant only what you have: " +
+          "a manage grant that lasts at least as long, is not from an access request, and is not limited " +
+          `anywhere in the folder, or in what is shared with it, by a boundary, or by a Deny in your policies or those of its secrets and keys${decisionNote(decision)}.`
+        : `Your own grant on this folder ends at ${ownEndsAt}, and what you give cannot last longer. Name a shorter time, or ask an administrator${decisionNote(decision)}.`,
   ),
   owner_required: error<Decided>(
     accessDenied,

@@ -67,7 +67,7 @@ export async function toDelegate(
 
 function* delegating(
   scope: Scope,
-  { prefix, holder, isShare, needsOwner }: Delegation,
+  { prefix, holder, until, isShare, needsOwner }: Delegation,
   part: "manager" | "administrator",
 ): Generator<Requirement> {
   yield onFolder(scope, prefix);
@@ -80,9 +80,22 @@ function* delegating(
   if (!isMet(scope, toAdminister(scope, holder))) {
     if (part === "manager") throw refuseCall("grant_to_self", {});
     const lacksOwner = needsOwner && prefix !== undefined && !ownGrantOf(scope, prefix);
-    throw refuseCall(lacksOwner ? "owner_required" : "grant_exceeds_own", {});
+    if (lacksOwner) throw refuseCall("owner_required", {});
+    throw refuseCall("grant_exceeds_own", describeEarlierEnd(scope, prefix, until));
   }
   yield* toAdminister(scope, holder);
+}
+
+/** Says when the caller stops managing the folder, if that is before `until`. */
+function describeEarlierEnd(
+  scope: Scope,
+  prefix: string | undefined,
+  until: number,
+): { readonly ownEndsAt?: string } {
+  if (prefix === undefined) return {};
+  const ends = listManaging(scope, prefix).map(({ expiresAt = Infinity }) => expiresAt);
+  const last = Math.max(...ends);
+  return ends.length > 0 && last < until ? { ownEndsAt: new Date(last).toISOString() } : {};
 }
 
 function toAdminister(scope: Scope, holder: string | undefined): Iterable<Requirement> {
@@ -104,11 +117,12 @@ export function manageGrantOf(
   prefix: string,
   until: number,
 ): Grant | undefined {
-  return listDelegable(call).find(
-    (grant) =>
-      includesLevel(grant.level, "manage") &&
-      prefix.startsWith(grant.prefix) &&
-      (grant.expiresAt ?? Infinity) >= until,
+  return listManaging(call, prefix).find(({ expiresAt = Infinity }) => expiresAt >= until);
+}
+
+function listManaging(call: CallerInState, prefix: string): readonly Grant[] {
+  return listDelegable(call).filter(
+    (grant) => includesLevel(grant.level, "manage") && prefix.startsWith(grant.prefix),
   );
 }
 

@@ -128,6 +128,7 @@ describe("a grant", () => {
     await t.grant("user/dana", "manage", "shop/prod/pci/", t.lee, 3_600);
     await assertRefused(t.grant("user/dana", "read", "shop/", t.lee, 60), "access_denied");
     await assertRefused(t.grant("user/lee", "read", "shop/prod/", t.lee), "grant_exceeds_own");
+    await assert.rejects(t.grant("user/dana", "read", "shop/prod/", t.lee), /own grant .* ends at/);
     const rule = { prefix: "shop/prod/", level: "read", breakGlass: ["user/lee"] } as const;
     await assertRefused(t.node.call("PutApprovalRule", rule, t.lee), "grant_exceeds_own");
 

@@ -129,8 +129,7 @@ function describeUnlistedChanges(
 }
 
 /** Describes a hidden environment that would still resolve, but whose protection objects. */
-export const hiddenLoss =
-  "that you may not see would still resolve, but would lose a variable or lock a reader out";
+export const hiddenLoss = "that you may not see would lose a variable or lock a reader out";
 
 function describeHidden(effect: BatchEffect): EffectRow[] {
   const {

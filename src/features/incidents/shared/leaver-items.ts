@@ -232,5 +232,5 @@ function describeDoubt({ evidence, isUnverified, state, region }: Compared): str
   if (evidence.absentTokenId) {
     return "this region's audit log does not show that it issued the token";
   }
-  return evidence.why ?? (isUnverified ? "the current value shares text with it" : undefined);
+  return evidence.why ?? (isUnverified ? "the current value may contain a part of it" : undefined);
 }

@@ -248,6 +248,8 @@ async function findProtected(
 const adviceByKind: Readonly<Record<string, string>> = {
   webhook: "it sends nothing without their access, so create it again if the team needs it",
   "grant to another": "it still works, so revoke it if its holder should not have it",
+  "access change (PutGrant)":
+    "it may have ended since, so check that its holder was meant to have it",
 };
 
 function toCreatedItem({ Name, Kind }: Row): KnownItem {
