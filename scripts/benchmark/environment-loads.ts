@@ -87,7 +87,8 @@ async function measureReads(setup: Setup): Promise<Reached> {
 
 /** Without `compactAudit`, each source counts toward the rate limit, so this region raises it. */
 async function printWithSettingOff(setup: Setup): Promise<Reached> {
-  await using region = await BenchRegion.open({ frontEnd: setup.frontEnd });
+  const settings = { compactAudit: false };
+  await using region = await BenchRegion.open({ frontEnd: setup.frontEnd, settings });
   await fill({ ...setup, region });
   await measureReads({ ...setup, region });
   return {};
