@@ -145,7 +145,7 @@ describe("a protected environment", () => {
     await shop.store(put("shared/UNUSED"));
     await assert.rejects(
       shop.batch({ changes: [remove("shared/UNUSED")] }, writer),
-      /still resolve/,
+      /may not see would lose a variable/,
     );
   });
 
