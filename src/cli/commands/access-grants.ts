@@ -114,8 +114,11 @@ export const grantCommands = [
       );
       if (holder !== undefined && grants.length === 0) await requireHolder(client, holder);
       const columns = ["Prefix", "Holder", "Level", "ExpiresDate", "GrantedBy", "AccessRequestId"];
-      if (grants.some(({ serviceToken }) => serviceToken)) columns.splice(2, 0, "ServiceToken");
-      if (grants.some(({ alsoOpens }) => alsoOpens.length > 0)) columns.push("AlsoOpens");
+      // Scripts cut the text format by position, so a column never moves.
+      const hasTokens = grants.some(({ serviceToken }) => serviceToken);
+      const opensMore = grants.some(({ alsoOpens }) => alsoOpens.length > 0);
+      if (opensMore || hasTokens) columns.push("AlsoOpens");
+      if (hasTokens) columns.push("ServiceToken");
       return reply("ListGrantsResponse", { grants }, { columns: ["Grants", ...columns] });
     }),
 
@@ -323,5 +326,5 @@ function requestText(request: AccessRequestDescription): string {
   if (state === "approved") return `${start}${until(request.expiresDate)}.${note}${opens}`;
   if (state !== "pending") return `${start}.`;
   const missing = required - request.approvedBy.length;
-  return `${start}, for ${durationOf(durationSeconds)}.${opens} It needs ${missing} more approval(s): ${commandLine("access approve", id)}`;
+  return `${start}. The access would last ${durationOf(durationSeconds)}.${opens} It needs ${missing} more approval(s): ${commandLine("access approve", id)}`;
 }

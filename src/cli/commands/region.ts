@@ -40,10 +40,11 @@ const declared = [
       }
       // Any contact counts for HeardAt, so by itself it makes a one-way link look healthy.
       const isAnySilent = links.regions.some(({ silentSince }) => silentSince !== undefined);
-      const contact = isAnySilent ? ["HeardAt", "SilentSince"] : ["HeardAt"];
+      // Scripts cut the text format by position, so a new column goes last.
+      const silence = isAnySilent ? ["SilentSince"] : [];
       const progress = ["Owed", "Failed", "Changes", "BehindSeconds"];
       return reply("ListRegionsResponse", links, {
-        columns: ["Regions", "Region", ...contact, ...progress, "HasOrphans", "Trouble"],
+        columns: ["Regions", "Region", "HeardAt", ...progress, "HasOrphans", "Trouble", ...silence],
       });
     },
   ),

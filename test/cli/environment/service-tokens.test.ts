@@ -114,9 +114,10 @@ describe("holdfast token", () => {
     });
   }
 
-  it("has its own name in the list of grants", async () => {
+  it("has its own name in the list of grants, after the columns that scripts read", async () => {
     await lead.typed("token create deploy -e prod");
-    assert.match(await lead.typed("access grants"), /user\/service-token-\w+ │ deploy +│ read/);
+    const rows = await lead.ok("access grants -o text");
+    assert.match(rows, /^APP\/prod\/\tuser\/service-token-\w+\tread\t.*\tdeploy$/m);
   });
 
   it("is told what it has when it is denied, and not to ask for more", async () => {
