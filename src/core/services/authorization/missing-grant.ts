@@ -43,7 +43,7 @@ export function missingGrant(
   if (state.effective.confinedTo !== undefined && toShare === undefined) {
     return adviceForToken(state);
   }
-  const needsOn = toShare ?? (folderOf(name) || name);
+  const needsOn = toShare ?? (folderOf(name) || name || "*");
   const isTooLong = [name, needsOn, environment].some(({ length }) => length > maxNameLength);
   if (isTooLong) return request;
   const held = highestOn(grants, name);
