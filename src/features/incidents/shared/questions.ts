@@ -48,7 +48,7 @@ export async function whoCan(inquiry: Inquiry, secretId: string, asked?: string)
   if (isEnvironment) {
     const grants = quotedCommand("access grants", { prefix: named });
     inquiry.notes.add(
-      `Those who may read only some of its secrets are not listed. To find them, run ${grants}, or ask about one secret.`,
+      `Those who may read only some of its secrets are not listed. To find them, run ${grants}, also for each included folder, or ask about one secret.`,
     );
   }
   const title = isEnvironment
