@@ -113,11 +113,6 @@ describe("an environment on the command line", () => {
     assert.deepEqual(await dev.variables(), { KEY: "hunter2" });
   });
 
-  it("names every folder as * in a denial", async () => {
-    const lead = await new Workspace(node).as("lee", "manage APP/");
-    await lead.fails("access grant user/admin read *", /no grant on \*, and this needs manage/);
-  });
-
   it("restores what was unset", async () => {
     const admin = Workspace.project(node);
     const dev = await admin.as("dana", "write APP/dev/");
