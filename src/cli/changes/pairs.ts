@@ -11,7 +11,7 @@ import { labelsOf } from "../../contract/version-labels.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
-/** By the part of the name after the location's. */
+/** Keys each secret by the rest of its name: `shop/dev/db` is `db` in the location `shop/dev/`. */
 async function secretsAt({ client, name, isPrefix }: Location): Promise<Map<string, ListedSecret>> {
   const secrets = isPrefix ? await secretsUnder(client, name) : await described(client, name);
   return new Map(secrets.map((secret) => [secret.name.slice(name.length), secret]));
@@ -60,12 +60,12 @@ export function live(secret: ListedSecret | undefined): ListedSecret | undefined
   return secret?.deletedDate === undefined ? secret : undefined;
 }
 
-/** Without the pairs that have a leased secret on either side. It warns of each. */
+/** Skips each pair that has a leased secret on either side, with a warning. */
 export function withoutLeased<Each extends Pair>(pairs: readonly Each[], self: Command): Each[] {
   return pairs.filter(({ suffix, left, right }) => {
     const leased = [live(left), live(right)].find(isLeased);
     if (leased === undefined) return true;
-    // It is all that the command was to do.
+    // Skipping the only secret that the command names would look like a success.
     if (suffix === "" && pairs.length === 1) throw leasedFailure(leased.name);
     printWarning(`Skipped ${leased.name}: ${leasedReason}.`, self);
     return false;
@@ -76,7 +76,7 @@ export function currentOf(secret: ListedSecret | undefined): string | undefined 
   return labelsOf(secret?.secretVersionsToStages).get("AWSCURRENT");
 }
 
-/** The version that was listed. Empty for a secret without a value. */
+/** Reads the version that was current in the listing. A secret without a value gives `{}`. */
 export async function valueOf(
   { client }: Location,
   secret: ListedSecret | undefined,
