@@ -328,14 +328,14 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "time of the state goes back",
     file: "src/core/machine/apply.ts",
-    find: "lastAt: at > before.lastAt ? at : before.lastAt",
-    replace: "lastAt: at",
+    find: "at > before.lastAt ? { ...before, lastAt: at } : before",
+    replace: "{ ...before, lastAt: at }",
   },
   {
     name: "clock read while applying",
     file: "src/core/machine/apply.ts",
-    find: "lastAt: at > before.lastAt ? at : before.lastAt",
-    replace: "lastAt: (before.lastAt + (performance.now() % 2 > 1 ? 1 : 2)) as EpochMs",
+    find: "at > before.lastAt ? { ...before, lastAt: at } : before",
+    replace: "{ ...before, lastAt: before.lastAt + (performance.now() % 2 > 1 ? 1 : 2) }",
   },
   {
     name: "checksum of a row not checked",
