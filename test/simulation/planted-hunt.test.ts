@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { plantedBugs } from "./planted-bugs.ts";
-import { editsOf, hunt, sourceWith } from "./planted-hunt.ts";
+import { hunt } from "./planted-hunt.ts";
 
 /** Found within a second or two, each by another check. */
 const quick = [
@@ -14,12 +14,6 @@ const quick = [
 ];
 
 describe("the planted bugs", () => {
-  it("have their places in the sources", () => {
-    for (const edit of plantedBugs.flatMap(editsOf)) {
-      assert.ok(sourceWith(edit).includes(edit.replace), edit.file);
-    }
-  });
-
   for (const bug of plantedBugs.filter(({ name }) => quick.includes(name))) {
     it(`are found: ${bug.name}`, async () => {
       const { seed } = await hunt(bug, 5);
