@@ -166,19 +166,29 @@ export function describeExplanation(explanation: Explanation): readonly string[]
     decision.allowed
       ? `${caller.arn} may call ${attempt}.`
       : `${caller.arn} may not call ${attempt}, ${denialReason(decision, action)}.`,
-    ...onAction.map(describeStatement),
+    ...onAction.map((each) => describeStatement(each, request)),
     ...(onAction.length === 0 ? [`No policy statement applies to ${action}.`] : []),
   ];
 }
 
-function describeStatement(considered: ConsideredStatement): string {
+function describeStatement(considered: ConsideredStatement, request: AccessRequest): string {
   const { source, policy, place, statement, misses } = considered;
   const sid = statement.sid === undefined ? "" : ` (${displayText(statement.sid)})`;
   const name = `Statement[${place}]${sid} of the ${kindNames[source]} ${displayText(policy)}`;
   const verb = statement.effect === "allow" ? "allow" : "deny";
-  if (misses.length === 0) return `${name} ${verb === "deny" ? "denies" : "allows"} it.`;
+  if (misses.length === 0) return `${name} ${describeEffect(considered, request)}.`;
   const reasons = misses.map((miss) => describeMiss(miss, considered)).join("; ");
   return `${name} would ${verb} it, but does not apply: ${reasons}.`;
+}
+
+/** A statement that names only the account, as a key's default policy does, allows nothing. */
+function describeEffect(
+  { source, statement }: LocatedStatement,
+  { caller }: AccessRequest,
+): string {
+  if (statement.effect === "deny") return "denies it";
+  const isDelegated = source === "resource" && reachOf(statement.principals, caller) === "account";
+  return isDelegated ? "leaves it to the caller's own policies and grants" : "allows it";
 }
 
 function describeMiss(miss: Miss, { statement }: ConsideredStatement): string {

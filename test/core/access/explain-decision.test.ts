@@ -29,6 +29,16 @@ describe("an explanation", () => {
     ]);
   });
 
+  it("does not say that a statement about the whole account allows the call", () => {
+    const Principal = { AWS: `arn:aws:iam::${account}:root` };
+    const resource = attached("resource", { ...allow, Principal });
+
+    assert.equal(
+      sentences({ identity: [], resource })[1],
+      'Statement[0] of the resource-based policy "resource" leaves it to the caller\'s own policies and grants.',
+    );
+  });
+
   it("names everything that was missing, with what was wanted and what was found", () => {
     const conditions = {
       IpAddress: { "aws:SourceIp": ["10.0.0.0/8", "172.16.0.0/12"] },
