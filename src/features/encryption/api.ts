@@ -4,4 +4,4 @@ export { assessKeys, listUnsentKeys } from "./health.ts";
 export { areKeysInUse } from "./regions.ts";
 export { noteLostAlias } from "./lost-alias.ts";
 export { markSent, markUnsent, packMaterial, takeFromFollower, takeFromSource } from "./sharing.ts";
-export { listUsedKeys } from "./used-keys.ts";
+export { listPossiblyUsedKeys, listUsedKeys, type UsedKey } from "./used-keys.ts";

@@ -11,6 +11,7 @@ import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { addVersion } from "./material.ts";
 import { askOtherRegions, managingRegion, mayCreateVersions, otherRegions } from "./regions.ts";
 import { markSent } from "./sharing.ts";
+import { mayHaveForgottenUse } from "./used-keys.ts";
 import type { VersionJob } from "./version-job.ts";
 import { encryptingVersion, latestUse, materialIdOf, withoutVersions } from "./versions.ts";
 
@@ -92,17 +93,6 @@ export class KeyLife implements ApplicationKeys {
   checkSoon(): void {
     this.#job.checkSoon();
   }
-}
-
-/**
- * A backup lacks the first use of a key if that came after it. Suppose that a key is created on
- * Monday, backed up at night, and first used on Tuesday. The region that is restored on Wednesday
- * decrypts that data, but has no record that it exists.
- */
-function mayHaveForgottenUse({ group: { view } }: ServiceDeps, keyId: string): boolean {
-  const restoredAt = view.forgottenTimes().at(-1)?.until ?? 0;
-  const { versions } = recordsIn(view).get(table, keyId) ?? withoutVersions;
-  return versions.some(({ storedAt }) => storedAt < restoredAt);
 }
 
 function refuseIfUsed(usedAt: number | undefined): void {

@@ -36,7 +36,7 @@ import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 import { displayName } from "../../core/services/access/holder-names.ts";
 import { searchProposals } from "./proposed-values.ts";
 import { StolenRows } from "./stolen-rows.ts";
-import { listUsedKeys } from "../encryption/api.ts";
+import { listPossiblyUsedKeys, listUsedKeys, type UsedKey } from "../encryption/api.ts";
 
 interface Exposure {
   readonly kind: string;
@@ -54,6 +54,7 @@ export interface ExposurePage {
   readonly undecryptable?: readonly string[];
   /** Whether a secret was not compared with the others. */
   readonly isPartial?: boolean;
+  readonly possiblyUsedKeys?: readonly string[];
 }
 
 /** Examines one page. `at` is the time of the replacement. */
@@ -275,12 +276,19 @@ function sourcesFor(call: OperationCall, rows: StolenRows | undefined): readonly
 /**
  * Lists the used keys that have a version from before the theft. A rotation does not remove such a
  * key from the list, because the thief can still decrypt what that version has encrypted.
+ *
+ * A key without a recorded use is no finding, since most such keys only encrypt secrets.
  */
 async function exposedKeys(deps: ServiceDeps, at: number): Promise<ExposurePage> {
-  const exposures = (await listUsedKeys(deps))
-    .filter(({ application }) => application.versions.some(({ theftAt }) => theftAt < at))
-    .map(({ name }) => ({ kind: "key", name }));
-  return { exposures, next: undefined };
+  const stolenAmong = (keys: readonly Pick<UsedKey, "name" | "application">[]): string[] =>
+    keys
+      .filter(({ application }) => application.versions.some(({ theftAt }) => theftAt < at))
+      .map(({ name }) => name);
+  return {
+    exposures: stolenAmong(await listUsedKeys(deps)).map((name) => ({ kind: "key", name })),
+    possiblyUsedKeys: stolenAmong(await listPossiblyUsedKeys(deps)).slice(0, maxExamined),
+    next: undefined,
+  };
 }
 
 /** Lists the pending proposals that would put a stolen value back into use. */
@@ -307,6 +315,7 @@ function checklistOf(
   return {
     undecryptable: pages.flatMap(({ undecryptable = [] }) => undecryptable),
     isPartial: pages.some(({ isPartial }) => isPartial),
+    possiblyUsedKeys: pages.flatMap(({ possiblyUsedKeys = [] }) => possiblyUsedKeys),
     hasAllNames: readRecord(group.view, recordTables.exposedValue, id) !== undefined,
     acceptedBy: accepted.length > 0 ? displayName(caller.principal) : undefined,
   };

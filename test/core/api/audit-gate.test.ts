@@ -43,6 +43,12 @@ function call<Name extends PublicOperationName>(
   return recorded(operation, { ...callerOf(node.clock), ...origin, ...change }, draft);
 }
 
+async function callsOfFollower() {
+  const follower = await serviceNode({ peer: node, seed: "follower" });
+  follower.group.follow((request) => node.dispatcher.serveForwarded(request));
+  return pipelineCalls({ audit: calls, call: follower.dispatcher.call.bind(follower.dispatcher) });
+}
+
 const db = { name: "db", clientRequestToken: token(1), secretString: "hunter2" };
 
 describe("AuditGate", () => {
@@ -140,17 +146,24 @@ describe("AuditGate", () => {
   });
 
   it("tells by which statement a change was allowed, on whichever node that was decided", async () => {
-    const follower = await serviceNode({ peer: node, seed: "follower" });
-    follower.group.follow((request) => node.dispatcher.serveForwarded(request));
-    const recorded = pipelineCalls({
-      audit: calls,
-      call: follower.dispatcher.call.bind(follower.dispatcher),
-    });
+    const recorded = await callsOfFollower();
 
     await recorded("CreateSecret", callerOf(node.clock), db);
 
     const { additionalEventData } = trail.events[0] ?? assert.fail("there is no record");
     assert.deepEqual(additionalEventData, { allowedBy: "identity Administrator 1" });
+  });
+
+  it("names the key of a grant that a follower was asked to revoke", async () => {
+    const { keyMetadata } = await call("CreateKey", { aliasName: "alias/app" });
+    const grant = { keyId: "alias/app", holder: "user/bob" };
+    await call("CreatePrincipal", { principal: grant.holder });
+    await call("PutKeyGrant", { ...grant, level: "decrypt" });
+
+    const recorded = await callsOfFollower();
+    await recorded("DeleteKeyGrant", callerOf(node.clock), grant);
+
+    assert.equal(trail.events.at(-1)?.resources?.[0]?.ARN, keyMetadata?.arn);
   });
 
   it("records a read as CloudTrail would: who, from where, what, and which version", async () => {

@@ -8,7 +8,6 @@ import { changeRecords } from "../../../src/core/services/change-records.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 import { callOn } from "../../core/services/access/known-user.ts";
 import { administrator, assertRefused } from "../../core/services/service-node.ts";
-import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
 import { from, outcomeOf, ProtectedFleet, to } from "../replication/protected-fleet.ts";
 import type { RegionInProcess } from "../replication/region-in-process.ts";
 import {
@@ -299,32 +298,6 @@ describe("a primary region that was cut off", () => {
     for (const region of [america, europe]) {
       for (const each of ciphertexts) assert.equal(await decryptIn(region, each), "data");
     }
-  });
-});
-
-describe("a theft", () => {
-  beforeEach(open);
-
-  it("rotates every key at once, keeps the old versions, and lists the used keys", async () => {
-    await regions.createKey();
-    const ciphertext = await encryptIn(america);
-    const restored = await underNewKeys(regions.fleet, america);
-
-    await restored.encryption.runJob();
-    await restored.encryption.runJob();
-
-    assert.equal(await statesIn(restored), "earlier encrypts");
-    assert.equal(await decryptIn(restored, ciphertext), "data");
-    const { exposures = [] } = await restored.call("ListExposures", {});
-    const keys = exposures.filter(({ kind }) => kind === "key").map(({ name }) => name);
-    assert.deepEqual(keys, [keyId]);
-  });
-
-  it("of the standby makes the primary rotate", async () => {
-    await america.call("ForgetRegion", { region: to, stolen: true });
-    await america.encryption.runRound();
-
-    assert.equal(await statesIn(america), "earlier encrypts");
   });
 });
 

@@ -45,6 +45,14 @@ describe("the report of a theft", () => {
     });
   }
 
+  it("names the keys that may have been used after the backup, but is still settled", async () => {
+    regions.us.ListExposures = page({ possiblyUsedKeys: ["alias/sops"] });
+    const found = await theft(regions.inquiry(), {});
+
+    assert.match(found.notes.join(), /first used after the backup: alias\/sops\./);
+    assert.equal(summarize(found).isSettled, true);
+  });
+
   it("keeps an open row that the other region calls retired", async () => {
     regions.us.ListExposures = withRow("in-use");
     regions.eu.ListExposures = withRow("retired");

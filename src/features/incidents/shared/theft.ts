@@ -27,6 +27,13 @@ export function undecryptableGap(names: readonly string[]): string {
   return `These cannot be decrypted, so they could not be compared: ${formatNames(names)}.`;
 }
 
+function describePossiblyUsed(keys: readonly string[]): readonly string[] {
+  if (keys.length === 0) return [];
+  return [
+    `These keys have no recorded use by an application, but may have been first used after the backup: ${formatNames(keys)}. The thief can decrypt any data from before the restore, so encrypt such data again.`,
+  ];
+}
+
 export interface TheftOptions {
   readonly accept?: readonly string[] | undefined;
   readonly includePlain?: boolean | undefined;
@@ -111,6 +118,7 @@ class TheftScan {
         ...(plain > 0
           ? [leftOutNote(plain, markedByHand, this.#inquiry.forCommand(includePlainAdvice))]
           : []),
+        ...describePossiblyUsed(checklist?.possiblyUsedKeys ?? []),
         ...acceptance.notes,
       ],
       verdict: { findings, gaps: [...this.#gaps, ...this.#rowGaps] },

@@ -169,16 +169,6 @@ describe("RaftNode", () => {
     assert.equal(answer.index, 4_294_967_296);
   });
 
-  it("hands back the key that a request was about, for the audit record", async () => {
-    const asking = await follower();
-    const key = { arn: "arn:aws:kms:us-east-1:000000000000:key/1" };
-    region.onForwarded = (_, { body }) => Promise.resolve({ ok: true, body, subject: { key } });
-
-    const answer = await asking.forward(requestWith(soon()));
-
-    assert.deepEqual(answer.subject?.key, key);
-  });
-
   it("passes on what the leader refuses, with its facts", async () => {
     const asking = await follower();
     const refusal = { code: "secret_exists", facts: { name: "db" } } as const;
