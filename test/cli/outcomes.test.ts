@@ -92,15 +92,6 @@ describe("what a command says", () => {
     assert.match(rows.stdout, /^db\t.*unreadable\t.*not authorized/m);
   });
 
-  it("names every folder as * in a denial", async () => {
-    const token = await tokenOf("manager");
-    await node.holdfast("access grant manager manage shop/");
-
-    const { stderr } = await run("access grant user/admin read *", token);
-
-    assert.match(stderr, /no grant on \*, and this needs manage/);
-  });
-
   it("takes the ARN of a secret for no mistyped folder", async () => {
     await tokenOf("by-arn");
     const { arn } = await node.client.describeSecret({ secretId: "shop/dev/db" });

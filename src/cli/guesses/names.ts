@@ -205,6 +205,12 @@ async function inProject(client: HoldfastClient, name: string): Promise<string |
     : closestName(client, "secret", `${folders.at(-1)}${name}`);
 }
 
+function describeFolder(folder: string, command: Command): string {
+  return command.name() === "who-can"
+    ? `${folder} is a folder: ${quotedCommand("access grants", { prefix: folder })} lists the grants on it.`
+    : `${folder} is a folder: ${quotedCommand("secret list", folder)} shows its secrets.`;
+}
+
 /** What to say of the names in a command that has failed, if any is mistyped. */
 export async function nearMatches(command: Command): Promise<string> {
   const named = parametersOf(command)
@@ -218,9 +224,7 @@ export async function nearMatches(command: Command): Promise<string> {
           ? closestWord(value, (await projectEnvironments(client)).keys())
           : ((await closestName(client, kind, value)) ??
             (kind === "secret" ? await inProject(client, value) : undefined));
-      if (kind === "secret" && near?.endsWith("/") === true) {
-        return `${near} is a folder: ${quotedCommand("secret list", near)} shows its secrets.`;
-      }
+      if (kind === "secret" && near?.endsWith("/") === true) return describeFolder(near, command);
       const spellings = [value, `${value}/`];
       if (kind === "person" && value.includes("@")) spellings.push(value.toLowerCase());
       const isRight = near === undefined || spellings.includes(near);

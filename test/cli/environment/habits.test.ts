@@ -109,13 +109,6 @@ describe("daily habits", () => {
       const lister = await space.as("lee", "list APP/dev/");
       await lister.fails("list --show-values", /KEY +\*{5} .*unreadable/);
     });
-
-    it("mark the secrets as unreadable too, where they mark a setting", async () => {
-      await space.ok("set PORT=3000 KEY=hunter2hunter2");
-      const lister = await space.as("lee", "list APP/dev/");
-
-      assert.match(await lister.ok("list"), /^KEY .*unreadable.*\nPORT .*unreadable/);
-    });
   });
 
   describe("run --file", () => {

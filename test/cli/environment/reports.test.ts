@@ -65,6 +65,50 @@ describe("the reports about an environment", () => {
     assert.equal(await denials(), 0);
   });
 
+  it("mark the secrets as unreadable too, where a list marks a setting", async () => {
+    await ok("set PORT=3000 -e APP/plain/");
+    const lister = await admin.as("ann", "list APP/plain/");
+
+    const { output } = await lister.here("list -e APP/plain/");
+
+    assert.match(output, /^KEY .*unreadable.*\nPORT .*unreadable/m);
+    assert.equal(await denials(), 0);
+  });
+
+  it("say once that a comparison could not read values", async () => {
+    const lister = await admin.as("ann", "list APP/");
+
+    const { output } = await lister.here("diff APP/plain/KEY APP/prod/KEY -o table");
+
+    assert.match(output, /unreadable │\n└.*\nYou may not read the values that are marked/);
+    assert.doesNotMatch(output, /not authorized/);
+  });
+
+  it("name every folder as * in a denial", async () => {
+    const lead = await admin.as("ann", "manage APP/");
+
+    const { output } = await lead.here("access grant user/admin read *");
+
+    assert.match(output, /no grant on \*, and this needs manage/);
+  });
+
+  it("point from who-can on a plain folder to its grants", async () => {
+    const { exitCode, output } = await admin.here("access who-can APP/plain/");
+
+    assert.equal(exitCode, 1);
+    assert.match(output, /is a folder: "holdfast access grants --prefix \S+\/plain\/" lists/);
+  });
+
+  it("list a grant that a leaver gave only until it is revoked", async () => {
+    await ok("access grant user/admin read APP/plain/", await admin.as("ann", "manage APP/"));
+    const report = async () => await ok(`access offboard ${ann} --dry-run`);
+    assert.match(await report(), /Also review 1 thing that they created/);
+
+    await ok("access revoke user/admin APP/plain/");
+
+    assert.doesNotMatch(await report(), /that they created/);
+  });
+
   it("audit no denial of a variable that needs nothing from a hidden folder", async () => {
     admin.write("holdfast.yaml", "version: 2\nenvironments:\n  dev: [APP/shared/, APP/plain/]\n");
     await ok("get KEY", await admin.as("ann", "read APP/plain/"));

@@ -61,6 +61,32 @@ describe("the checklist of what a leaver created", () => {
     assert.deepEqual(await rowsAfter("BindIdentity", "role/ci", "b1"), ["b1 of role/ci"]);
   });
 
+  it("has a grant until its holder no longer has that level there", async () => {
+    const target = "company:group/Site Reliability write shop/";
+    regions.us.ListGrants = { grants: [{ level: "write" }] };
+    assert.deepEqual(await rowsAfter("PutGrant", target), [target]);
+    assert.deepEqual(regions.sent("ListGrants", "holder"), ["company:group/Site Reliability"]);
+    regions.us.ListGrants = { grants: [{ level: "read" }] };
+    assert.deepEqual(await rowsAfter("PutGrant", target), []);
+  });
+
+  it("has a grant whose look-up fails or goes on to another page", async () => {
+    const target = "user/bob read *";
+    for (const response of [unreachable, { nextToken: "more" }]) {
+      regions.us.ListGrants = response;
+      assert.deepEqual(await rowsAfter("PutGrant", target), [target]);
+    }
+  });
+
+  it("has a grant once if the server lists it too", async () => {
+    const name = "write shop/ to company:group/Site Reliability";
+    regions.us.Offboard = { ...ended, remaining: [{ kind: "grant to another", name }] };
+    regions.us.ListGrants = { grants: [{ level: "write" }] };
+    assert.deepEqual(await rowsAfter("PutGrant", "company:group/Site Reliability write shop/"), [
+      name,
+    ]);
+  });
+
   it("has a rotation function until it is deleted", async () => {
     regions.us.ListRotationFunctions = { functions: [{ name: "renew" }] };
     assert.deepEqual(await rowsAfter("RegisterRotationFunction", "renew"), ["renew"]);

@@ -85,6 +85,26 @@ const lookUpBinding: LookUp = async (inquiry, { target, id }) => {
   return remains ? commandLine("access provider unbind", provider, target, { id }) : undefined;
 };
 
+/** Splits the target of PutGrant, such as `group/leads read shop/`. A holder may have spaces. */
+export function parseGrantTarget(target: string): Record<"holder" | "level" | "prefix", string> {
+  const words = target.split(" ");
+  const [level = "", prefix = ""] = words.splice(-2);
+  return { holder: words.join(" "), level, prefix };
+}
+
+/**
+ * ListGrants omits a grant that the caller may not see. That hides nothing, because Offboard
+ * reports the leaver's grants too, and has a row for those that it may not show.
+ */
+const lookUpGrant: LookUp = async (inquiry, { target }) => {
+  const { holder, level, prefix } = parseGrantTarget(target);
+  const remains = await mayExist(
+    inquiry.call(nearestRegion, "ListGrants", { holder, prefix }),
+    (page) => page.grants.some((each) => each.level === level) || page.nextToken !== undefined,
+  );
+  return remains ? "" : undefined;
+};
+
 /**
  * Returns a secret's metadata, or undefined if the call fails. DescribeSecret cannot be relayed to
  * another region, so this calls CompareVersions with a version that does not exist.
@@ -139,6 +159,7 @@ const kindsByOperation: Readonly<Record<string, readonly [kind: string, LookUp]>
   CreateAccessKey: ["access key", lookUpCredential],
   CreateToken: ["token", lookUpCredential],
   BindIdentity: ["binding", lookUpBinding],
+  PutGrant: ["access change (PutGrant)", lookUpGrant],
   CreateBackup: ["backup", alwaysList],
   RotateSecret: ["rotation", lookUpRotation],
   RegisterRotationFunction: ["rotation function", lookUpRotationFunction],

@@ -29,7 +29,7 @@ import {
   type KnownValues,
   reportGoneVersions,
 } from "./known-values.ts";
-import { listCreations } from "./creations.ts";
+import { listCreations, parseGrantTarget } from "./creations.ts";
 import { rotateExposed } from "./rotate-exposed.ts";
 import {
   emptyRevocation,
@@ -219,7 +219,7 @@ function withoutRepeatedGrants(rows: readonly Row[]): readonly Row[] {
     rows.filter(({ Kind }) => Kind === "grant to another").map(({ Name }) => Name),
   );
   return rows.filter(({ Kind, Name }) => {
-    const [holder, level, prefix] = String(Name).split(" ");
+    const { holder, level, prefix } = parseGrantTarget(String(Name));
     return Kind !== "access change (PutGrant)" || !given.has(`${level} ${prefix} to ${holder}`);
   });
 }
@@ -248,8 +248,7 @@ async function findProtected(
 const adviceByKind: Readonly<Record<string, string>> = {
   webhook: "it sends nothing without their access, so create it again if the team needs it",
   "grant to another": "it still works, so revoke it if its holder should not have it",
-  "access change (PutGrant)":
-    "it may have ended since, so check that its holder was meant to have it",
+  "access change (PutGrant)": "its holder may still have that access, so check that they should",
 };
 
 function toCreatedItem({ Name, Kind }: Row): KnownItem {
