@@ -146,6 +146,16 @@ describe("holdfast login with an address", () => {
     assert.equal((await type("secret list")).exitCode, 3);
   });
 
+  it("keeps the CA file, although Node.js trusts that CA in this shell", async () => {
+    const HOLDFAST_CA_FILE = setting("HOLDFAST_CA_FILE");
+    const extra = { NODE_EXTRA_CA_CERTS: HOLDFAST_CA_FILE };
+
+    for (const shell of [{ ...extra, HOLDFAST_CA_FILE }, extra]) {
+      assert.equal((await type(`login ${url()}`, token(), shell)).exitCode, 0);
+      assert.equal((await type("secret list")).exitCode, 0);
+    }
+  });
+
   it("names what it tried if nothing responds, and rejects what is no address", async () => {
     const closed = await type(`login https://127.0.0.1:${closedPort}`);
 

@@ -24,7 +24,7 @@ export interface Found {
   readonly server: string;
   readonly origin: string;
   readonly endpoint: string;
-  /** Undefined if the system's CAs verify the endpoint. */
+  /** Undefined if only the system's CAs verify the endpoint. */
   readonly caFile: string | undefined;
   readonly hasSso: boolean;
 }
@@ -221,21 +221,25 @@ class Trust {
   }
 
   /**
-   * The file that verifies the server if the system's CAs do not, together with the CAs that were
-   * learned at one of `endpoints`. Throws if there is none.
+   * Returns the file that verifies the server, together with the CAs that were learned at one of
+   * `endpoints`. Returns undefined if only the system's CAs verify it, and throws if none does.
+   *
+   * A known file comes first, because the system's CAs may include those of NODE_EXTRA_CA_CERTS,
+   * which the next terminal lacks.
    */
   async verify(
     server: Server,
     { distrust, chain }: Handshake,
     endpoints: readonly string[],
   ): Promise<Readonly<{ file: string; ca: string }> | undefined> {
-    if (distrust === undefined) return undefined;
-    const verifies = async (ca: string): Promise<boolean> =>
-      ca !== "" &&
-      (await shakeHands(server, ca).catch(() => ({ distrust }))).distrust === undefined;
+    const verifies = async (ca: string): Promise<boolean> => {
+      const handshake = ca === "" ? undefined : await shakeHands(server, ca).catch(() => undefined);
+      return handshake !== undefined && handshake.distrust === undefined;
+    };
     for (const file of this.#known) {
       for (const ca of bundlesOf(file, endpoints)) if (await verifies(ca)) return { file, ca };
     }
+    if (distrust === undefined) return undefined;
     for (const ca of [...chain.slice(-1), ...this.#offered]) {
       if (!(await verifies(ca))) continue;
       await this.#accept(new X509Certificate(ca), server.url);
