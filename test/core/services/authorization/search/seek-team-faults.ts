@@ -1,7 +1,9 @@
 // Generated sequences of a team's calls, with two properties:
 //
 // - No call lets another read what a Deny or a boundary keeps from its caller.
-// - After an offboarding, nothing that the leaver held gives them a value, but what it named.
+// - After an offboarding, nothing that the leaver held gives them a value, except for the tokens
+//   that they created and the sessions that those started. The checklist's commands end these too.
+import assert from "node:assert/strict";
 import type { Principal } from "../../../../../src/core/access/principal.ts";
 import { Chance } from "../../../../fuzz/chance.ts";
 import { administrator } from "../../service-node.ts";
@@ -26,6 +28,7 @@ export async function seekTeamFaults({ seed, cases }: Order) {
     for (const member of play.world.members) {
       if (await play.offboard(member)) counts.offboarded += 1;
     }
+    await play.closeRows();
   }
   return counts;
 }
@@ -33,8 +36,8 @@ export async function seekTeamFaults({ seed, cases }: Order) {
 interface Held {
   readonly member: Member;
   readonly caller: Principal;
-  /** The user or role of a token that the member created. */
-  readonly created?: unknown;
+  /** Present if the caller is a token that the member created, or a session that one started. */
+  readonly created?: Readonly<Record<"principal" | "tokenId", unknown>> | undefined;
 }
 
 class Play {
@@ -73,7 +76,11 @@ class Play {
     const obtained =
       "token" in response || "secretAccessKey" in response ? region.signIn(response) : undefined;
     if (obtained !== undefined) {
-      this.held.push({ member, caller: obtained, created: call.request["principal"] });
+      const created =
+        call.name === "CreateToken"
+          ? { principal: call.request["principal"], tokenId: response["tokenId"] }
+          : this.held.find((each) => each.caller === caller)?.created;
+      this.held.push({ member, caller: obtained, created });
       return undefined;
     }
     const before = this.#readable;
@@ -125,6 +132,23 @@ class Play {
       );
     }
     return true;
+  }
+
+  /** Does what the checklist advises for each token that a leaver created. */
+  async closeRows(): Promise<void> {
+    const { region } = this.world;
+    const listed = this.held.filter(({ created }) => created !== undefined);
+    for (const { created: request = assert.fail() } of listed) {
+      await region.call(administrator, { name: "DeleteToken", request });
+      await region.must("EndSessions", { principal: request.principal });
+    }
+    for (const { member, caller } of listed) {
+      const [secret] = await this.#secretsOf(caller);
+      if (secret === undefined) continue;
+      throw region.failure(
+        `${this.#name}: the rows of ${member.who} are closed, but ${caller.arn} reads ${secret}`,
+      );
+    }
   }
 
   async #observe(): Promise<Set<string>> {
