@@ -1,5 +1,6 @@
 // `holdfast access`: identity policies, and the decisions that they lead to.
 import { Option, type Command } from "commander";
+import { isServiceTokenUser } from "../../base/service-token-names.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
@@ -21,6 +22,16 @@ const testFormat = `The file is a list in YAML or JSON:
     with: { aws:SourceIp: 10.0.0.1 }
     expect: allow`;
 
+interface PutOptions {
+  readonly file: string;
+  readonly of?: string;
+}
+
+function warnIfServiceToken(holder: string | undefined, self: Command): void {
+  if (holder === undefined || !isServiceTokenUser(holder)) return;
+  printWarning("A policy cannot give a service token more access, so only a Deny applies.", self);
+}
+
 export const policyCommands = [
   group("access policy", "manage identity policies"),
 
@@ -33,11 +44,16 @@ export const policyCommands = [
     .requiredOption("--file <file>", "the policy, in AWS's JSON policy language")
     .addOption(ofOption)
     .call(
-      async (client, policyName: string, { file, of: holder }: { file: string; of?: string }) => {
+      async (
+        client,
+        policyName: string,
+        ...[{ file, of: holder }, self]: [PutOptions, Command]
+      ) => {
         const input = { what: "the policy", limitBytes: maxFileBytes.policy };
         const policyDocument = await readText(file, input);
         const message = await client.putPolicy({ policyName, policyDocument, holder });
         printWarnings(message);
+        warnIfServiceToken(holder, self);
         return reply("PutPolicyResponse", message, `Saved the policy ${policyName}.`);
       },
     ),
@@ -83,6 +99,7 @@ export const policyCommands = [
         if (verb === "detach") await unlessDenied(client.describePolicy({ policyName }));
         const request = { policyName, holder, ...(verb === "detach" && { reportRemaining: true }) };
         const message = withWarnings(await client.access(method, request), self);
+        if (verb === "attach") warnIfServiceToken(holder, self);
         return reply(`${method}Response`, message, `${holder} ${state} the policy ${policyName}.`);
       }),
   ),

@@ -1,5 +1,6 @@
 // Names the principal or the person who did something.
 import type { ReactNode } from "react";
+import { isServiceTokenUser } from "../../base/service-token-names.ts";
 import { breakable } from "./breakable.tsx";
 import { shownName } from "./links.ts";
 
@@ -17,7 +18,7 @@ export function principalOf({
 }): ReactNode {
   const name = principal.slice(principal.lastIndexOf(":") + 1);
   const who =
-    person !== undefined && (person.includes("@") || name.startsWith("user/service-token-"))
+    person !== undefined && (person.includes("@") || isServiceTokenUser(name))
       ? shownName(person)
       : [person, name].filter(Boolean).join(" as ");
   const both = proposedBy === undefined ? who : `${shownName(proposedBy)}, approved by ${who}`;

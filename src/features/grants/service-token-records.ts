@@ -1,4 +1,5 @@
 // Finds the records of service tokens. A service token is a user whose record has `serviceToken`.
+import { serviceTokenPrefix } from "../../base/service-token-names.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { holderId } from "../../core/services/authorization/grant-holders.ts";
@@ -18,14 +19,12 @@ import type {
 export type TokenUser = PrincipalRecord & { readonly serviceToken: ServiceToken };
 export type Credential = AccessKeyRecord | AccessTokenRecord;
 
-const namePrefix = "service-token-";
-
 /**
  * Returns the name of the token's user. It contains no text that an owner has chosen, because a
  * policy may exempt a name such as `*-admin` from a Deny.
  */
 export function toUserName(folder: string, name: string): string {
-  return namePrefix + digestOf(`${folder} ${name}`).slice(0, 24);
+  return serviceTokenPrefix + digestOf(`${folder} ${name}`).slice(0, 24);
 }
 
 export function findTokenUser(
@@ -42,7 +41,7 @@ export function isTokenUser(record: PrincipalRecord): record is TokenUser {
 }
 
 export async function* listTokenUsers({ group }: ServiceDeps): AsyncGenerator<TokenUser> {
-  const prefix = `user/${namePrefix}`;
+  const prefix = `user/${serviceTokenPrefix}`;
   for await (const [record] of contentsOf(group.view, recordTables.principal, prefix)) {
     if (isTokenUser(record)) yield record;
   }

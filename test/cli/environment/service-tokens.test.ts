@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { HoldfastClient, optionsFromEnvironment } from "../../../src/client/client.ts";
+import { policyText } from "../../core/access/example-policy.ts";
 import { startDevNode, type DevNode } from "../dev-node.ts";
 import { holdfastProgram } from "../run-holdfast.ts";
 import { Workspace } from "./workspace.ts";
@@ -131,6 +132,16 @@ describe("holdfast token", () => {
     assert.doesNotMatch(output, /Ask /);
     const proposal = await program.here("set -e dev A=1 --propose --reason x --yes");
     assert.match(proposal.output, /Only a person can do this/);
+  });
+
+  it("warns an administrator that a policy gives it nothing", async () => {
+    await lead.typed("token create ci -e dev");
+    const user = /user\/service-token-\w+/.exec(await lead.ok("access grants -o json"))?.[0];
+    admin.write("p.json", policyText({ Effect: "Allow", Action: "sts:AssumeRole", Resource: "*" }));
+
+    for (const line of [`attach auditor ${user}`, `put p --file p.json --of ${user}`]) {
+      assert.match((await admin.here(`access policy ${line}`)).output, /only a Deny applies/);
+    }
   });
 
   it("tells a manager who revokes its grant how it is replaced", async () => {
