@@ -45,6 +45,14 @@ describe("a theft", () => {
     assert.deepEqual(checklist?.possiblyUsedKeys, ["alias/idle"]);
   });
 
+  it("names no unused key in a region that was not restored", async () => {
+    await america.call("ForgetRegion", { region: to, stolen: true });
+
+    const { checklist } = await america.call("ListExposures", { withRows: true });
+
+    assert.deepEqual(checklist?.possiblyUsedKeys, []);
+  });
+
   it("of the standby makes the primary rotate", async () => {
     await america.call("ForgetRegion", { region: to, stolen: true });
     await america.encryption.runRound();
