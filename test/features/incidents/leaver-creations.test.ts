@@ -61,12 +61,16 @@ describe("the checklist of what a leaver created", () => {
     assert.deepEqual(await rowsAfter("BindIdentity", "role/ci", "b1"), ["b1 of role/ci"]);
   });
 
-  it("has a grant until its holder no longer has that level there", async () => {
-    const target = "company:group/Site Reliability write shop/";
-    regions.us.ListGrants = { grants: [{ level: "write" }] };
+  it("has a grant until its holder no longer has that level on that very folder", async () => {
+    const target = "company:group/Site Reliability write shop/dev";
+    regions.us.ListGrants = { grants: [{ level: "write", prefix: "shop/dev/" }] };
     assert.deepEqual(await rowsAfter("PutGrant", target), [target]);
     assert.deepEqual(regions.sent("ListGrants", "holder"), ["company:group/Site Reliability"]);
-    regions.us.ListGrants = { grants: [{ level: "read" }] };
+    const others = [
+      { level: "read", prefix: "shop/dev/" },
+      { level: "write", prefix: "shop/" },
+    ];
+    regions.us.ListGrants = { grants: others };
     assert.deepEqual(await rowsAfter("PutGrant", target), []);
   });
 
@@ -81,8 +85,8 @@ describe("the checklist of what a leaver created", () => {
   it("has a grant once if the server lists it too", async () => {
     const name = "write shop/ to company:group/Site Reliability";
     regions.us.Offboard = { ...ended, remaining: [{ kind: "grant to another", name }] };
-    regions.us.ListGrants = { grants: [{ level: "write" }] };
-    assert.deepEqual(await rowsAfter("PutGrant", "company:group/Site Reliability write shop/"), [
+    regions.us.ListGrants = { grants: [{ level: "write", prefix: "shop/" }] };
+    assert.deepEqual(await rowsAfter("PutGrant", "company:group/Site Reliability write shop/*"), [
       name,
     ]);
   });

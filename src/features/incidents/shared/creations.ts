@@ -3,7 +3,7 @@
 // The audit log shows what was created, and a look-up shows whether it still exists. If the look-up
 // fails, the thing remains on the list, so that a missing permission never hides it. Each row has
 // the command that removes the thing, if there is such a command.
-import type { LeftRotation } from "../../../generated/public-contract.ts";
+import type { GrantDescription, LeftRotation } from "../../../generated/public-contract.ts";
 import {
   decryptions,
   proposalSightings,
@@ -49,6 +49,8 @@ type LookUp = (
   deps: LookUpDeps,
 ) => Promise<string | undefined>;
 
+const noCommand = "";
+
 /** Applies `test` to a response. A failed call counts as true, unless its error is "not found". */
 async function mayExist<Found>(lookUp: Promise<Found>, test: (found: Found) => boolean) {
   try {
@@ -92,17 +94,24 @@ export function parseGrantTarget(target: string): Record<"holder" | "level" | "p
   return { holder: words.join(" "), level, prefix };
 }
 
+/** The audit log has a folder as it was typed: `shop`, `shop/` or `shop/*`. */
+export function listSpellings(typed: string): readonly string[] {
+  return [typed, typed.replace(/\/?\*?$/, "/")];
+}
+
 /**
- * ListGrants omits a grant that the caller may not see. That hides nothing, because Offboard
- * reports the leaver's grants too, and has a row for those that it may not show.
+ * ListGrants omits a grant that the caller may not see. The checklist still has a row for it,
+ * because Offboard also reports the grants that the leaver gave, and says if it leaves one out.
  */
 const lookUpGrant: LookUp = async (inquiry, { target }) => {
   const { holder, level, prefix } = parseGrantTarget(target);
+  const isSame = (grant: GrantDescription): boolean =>
+    grant.level === level && listSpellings(prefix).includes(grant.prefix ?? "");
   const remains = await mayExist(
     inquiry.call(nearestRegion, "ListGrants", { holder, prefix }),
-    (page) => page.grants.some((each) => each.level === level) || page.nextToken !== undefined,
+    (page) => page.grants.some(isSame) || page.nextToken !== undefined,
   );
-  return remains ? "" : undefined;
+  return remains ? noCommand : undefined;
 };
 
 /**
@@ -151,7 +160,7 @@ const lookUpLeasedSecret: LookUp = async (inquiry, { target, region }, { configu
 };
 
 /** No single command undoes a backup or a change of access, so its row has an empty command. */
-const alwaysList: LookUp = () => Promise.resolve("");
+const alwaysList: LookUp = () => Promise.resolve(noCommand);
 
 const leasedSecretKind = "leased secret (take it over with lease update)";
 

@@ -29,7 +29,7 @@ import {
   type KnownValues,
   reportGoneVersions,
 } from "./known-values.ts";
-import { listCreations, parseGrantTarget } from "./creations.ts";
+import { listCreations, listSpellings, parseGrantTarget } from "./creations.ts";
 import { rotateExposed } from "./rotate-exposed.ts";
 import {
   emptyRevocation,
@@ -220,7 +220,10 @@ function withoutRepeatedGrants(rows: readonly Row[]): readonly Row[] {
   );
   return rows.filter(({ Kind, Name }) => {
     const { holder, level, prefix } = parseGrantTarget(String(Name));
-    return Kind !== "access change (PutGrant)" || !given.has(`${level} ${prefix} to ${holder}`);
+    const isListed = listSpellings(prefix).some((each) =>
+      given.has(`${level} ${each} to ${holder}`),
+    );
+    return Kind !== "access change (PutGrant)" || !isListed;
   });
 }
 
