@@ -59,7 +59,8 @@ export const exposedCommand = command(
     const output = withChecklist(stored, report.checklist, options);
     // Scripts split the lines of the text format.
     if (formatOf(self) === "text") return { ...stored, isFailure: output.isFailure === true };
-    return { ...output, json: { ...output.json, Open: report.open } };
+    const { open: Open, possiblyUsedKeys: PossiblyUsedKeys } = report;
+    return { ...output, json: { ...output.json, Open, PossiblyUsedKeys } };
   });
 
 function warningsOf({ stored, notes, rowGaps, open }: TheftReport, { limit, strict }: Options) {

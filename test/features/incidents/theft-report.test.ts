@@ -46,10 +46,15 @@ describe("the report of a theft", () => {
   }
 
   it("names the keys that may have been used after the backup, but is still settled", async () => {
-    regions.us.ListExposures = page({ possiblyUsedKeys: ["alias/sops"] });
+    const possiblyUsedKeys = [
+      ...Array.from({ length: 30 }, (_, at) => `alias/${at}`),
+      "alias/sops",
+    ];
+    regions.us.ListExposures = page({ possiblyUsedKeys });
     const found = await theft(regions.inquiry(), {});
 
-    assert.match(found.notes.join(), /first used after the backup: alias\/sops\./);
+    assert.match(found.notes.join(), /first used after the backup: .*alias\/sops\./);
+    assert.deepEqual(found.possiblyUsedKeys, possiblyUsedKeys);
     assert.equal(summarize(found).isSettled, true);
   });
 

@@ -30,7 +30,7 @@ export function undecryptableGap(names: readonly string[]): string {
 function describePossiblyUsed(keys: readonly string[]): readonly string[] {
   if (keys.length === 0) return [];
   return [
-    `These keys have no recorded use by an application, but may have been first used after the backup: ${formatNames(keys)}. The thief can decrypt any data from before the restore, so encrypt such data again.`,
+    `These keys have no recorded use by an application, but may have been first used after the backup: ${keys.toSorted().join(", ")}. If one was, the thief can decrypt that data, so encrypt it again.`,
   ];
 }
 
@@ -50,6 +50,8 @@ export interface TheftReport extends Report {
    * does not make the field `stored` incomplete.
    */
   readonly rowGaps: readonly string[];
+  /** Names the stolen keys whose first use by an application the restored backup may lack. */
+  readonly possiblyUsedKeys: readonly string[];
   /** Describes the stolen values and credentials that the nearest region still stores. */
   readonly stored: {
     readonly keysReplacedAt: number | undefined;
@@ -98,7 +100,7 @@ class TheftScan {
     const acceptance = this.#acceptance;
     const count = await this.#scan(nearestRegion);
     const { keysReplacedAt, gap, checklist } = this.#lastNearestPage;
-    const acceptedBy = checklist?.acceptedBy;
+    const { acceptedBy, possiblyUsedKeys = [] } = checklist ?? {};
     if (keysReplacedAt === undefined) this.#gaps.add(neverReplaced);
     const others = keysReplacedAt === undefined ? [] : await this.#scanOthers();
     await this.#recordAcceptances();
@@ -118,13 +120,14 @@ class TheftScan {
         ...(plain > 0
           ? [leftOutNote(plain, markedByHand, this.#inquiry.forCommand(includePlainAdvice))]
           : []),
-        ...describePossiblyUsed(checklist?.possiblyUsedKeys ?? []),
+        ...describePossiblyUsed(possiblyUsedKeys),
         ...acceptance.notes,
       ],
       verdict: { findings, gaps: [...this.#gaps, ...this.#rowGaps] },
       checklist: { ...list, acceptedBy, acceptedGaps, openGaps },
       open,
       rowGaps: [...this.#rowGaps],
+      possiblyUsedKeys,
       stored: { keysReplacedAt, gap, exposures: this.#exposures, count, plain, others },
     };
   }
