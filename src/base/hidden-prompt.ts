@@ -50,7 +50,10 @@ export class HiddenPrompt implements Disposable {
 
   async confirm(question: string): Promise<boolean> {
     process.stderr.write(question);
-    return (await this.#line()).trim() === "yes";
+    const typed = await this.#line();
+    // Only a terminal echoes the end of the line.
+    if (!process.stdin.isTTY) process.stderr.write("\n");
+    return typed.trim() === "yes";
   }
 
   [Symbol.dispose](): void {

@@ -1,8 +1,13 @@
-// A service token is a user whose name begins with this prefix.
+// A service token is a user with a generated name: this prefix, and a digest in hexadecimal.
 
 export const serviceTokenPrefix = "service-token-";
+export const serviceTokenDigestLength = 24;
 
-/** `holder` is a name such as `user/ann`. */
-export function isServiceTokenUser(holder: string): boolean {
-  return holder.startsWith(`user/${serviceTokenPrefix}`);
+const pattern = new RegExp(
+  `(?:^|:)user/${serviceTokenPrefix}[\\da-f]{${serviceTokenDigestLength}}$`,
+);
+
+/** `principal` is an ARN, or a name such as `user/ann`. */
+export function isServiceTokenUser(principal: string): boolean {
+  return pattern.test(principal);
 }

@@ -2,7 +2,7 @@
 // lack and how to get it, from the error's fields.
 import { keyGrantActions, onlyForPeople } from "./action-sets.ts";
 import { commandLine } from "./commands/remedy.ts";
-import { serviceTokenPrefix } from "../base/service-token-names.ts";
+import { isServiceTokenUser } from "../base/service-token-names.ts";
 import { shareHolder } from "../base/share-holders.ts";
 import { accessErrors, policyKinds, requestAdvice, type Denial } from "./errors/access.ts";
 
@@ -43,7 +43,7 @@ function remedyFor(denial: Denial): string {
   const { action, resource, source, limit = source, needs, requestable } = denial;
   const futile = "so a grant would not help. Ask an administrator.";
   const isForPeople = onlyForPeople.some((each) => each === action);
-  if (isForPeople && denial.principal.includes(`:user/${serviceTokenPrefix}`)) {
+  if (isForPeople && isServiceTokenUser(denial.principal)) {
     return "Only a person can do this, and not a service token. Use your own sign-in.";
   }
   if (denial.denial === "explicit_deny") return `A policy denies this, ${futile}`;

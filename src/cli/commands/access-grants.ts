@@ -61,6 +61,10 @@ interface RuleOptions {
   readonly breakGlass?: string[];
 }
 
+interface Filter {
+  readonly prefix?: string;
+}
+
 interface RequestOptions {
   readonly for: number;
   readonly reason: string;
@@ -107,12 +111,13 @@ export const grantCommands = [
   )
     .argument("[who]", "only the grants to this holder itself")
     .option("--prefix <prefix>", "only those on this folder, and above and below it")
-    .call(async (client, holder: string | undefined, { prefix }: { prefix?: string }) => {
+    .call(async (client, holder: string | undefined, ...[{ prefix }, self]: [Filter, Command]) => {
       const page = (nextToken?: string) => client.listGrants({ holder, prefix, nextToken });
       const grants = (await allPages("grants", page)).grants.toSorted((one, other) =>
         `${one.prefix} ${one.holder}`.localeCompare(`${other.prefix} ${other.holder}`, "en"),
       );
       if (holder !== undefined && grants.length === 0) await requireHolder(client, holder);
+      if (prefix !== undefined && grants.length === 0) await warnIfMistyped(client, prefix, self);
       const columns = ["Prefix", "Holder", "Level", "ExpiresDate", "GrantedBy", "AccessRequestId"];
       // Scripts cut the text format by position, so a column never moves.
       const hasTokens = grants.some(({ serviceToken }) => serviceToken);

@@ -152,7 +152,10 @@ export function reportFailure(
     }
     return error.exitCode;
   }
-  const plain = failureOf(error, command);
+  const general = failureOf(error, command);
+  // Advice about the very name is better than the hint to list all secrets.
+  const isAdvised = advice !== "" && general.Hint === hints.secret_not_found;
+  const plain = isAdvised ? { ...general, Hint: "" } : general;
   const failure = { ...plain, Hint: `${advice} ${plain.Hint}`.trim() };
   const message = withoutCredentials(failure.Message.replaceAll("\n", " ")).replace(
     /(?<![.?])$/,

@@ -48,7 +48,7 @@ export async function promote(
       "Name the variables to promote in the command.",
     );
   }
-  if (source.variables.size === 0) throw empty(labelOf(origin));
+  if (source.variables.size === 0) throw empty(labelOf(origin), origin.name);
   const missing = [...source.variables.keys()].filter((name) => !target.variables.has(name));
   const chosen = names.length > 0 ? names : missing.filter((name) => !source.inherits(name));
   const { wanted, refused } = await copiesOf(source, chosen);
@@ -122,8 +122,8 @@ function warningsOn(variable: Variable, source: Session, target: Session): reado
   ].flatMap((warning) => (warning === false ? [] : `${warning} ${setupAdvice}`));
 }
 
-function empty(label: string): CommandFailure {
-  const hint = `Add some with ${quotedCommand("import")} or ${quotedCommand("set")}.`;
+function empty(label: string, environment: string): CommandFailure {
+  const hint = `Add some with ${quotedCommand("import", "FILE", { environment })} or ${quotedCommand("set", "NAME", { environment })}.`;
   return new CommandFailure("variable_not_found", `There is no variable in ${label}`, hint);
 }
 
@@ -149,7 +149,7 @@ export async function diffEnvironments(
   const sides = [first, second];
   const isPartial = sides.filter((side) => side.warnOfGaps(self)).length > 0;
   const names = [...new Set(sides.flatMap(({ variables }) => [...variables.keys()]))].sort();
-  if (names.length === 0) throw empty(`${labelOf(one)} or ${labelOf(other)}`);
+  if (names.length === 0) throw empty(`${labelOf(one)} or ${labelOf(other)}`, one.name);
   const isRead = (name: string): boolean => {
     const found = sides.flatMap(({ variables }) => variables.get(name) ?? []);
     return showValues === true || found.length === 2 || found.some(isSetting);

@@ -40,7 +40,8 @@ export async function set(
   requireWellFormed(given, bare, options);
   for (const [name, value] of given) {
     if (value?.startsWith("@") !== true || !existsSync(value.slice(1))) continue;
-    const advice = `For the file's content, run ${quotedCommand("set", name)} with the file on standard input.`;
+    const again = quotedCommand("set", name, { environment: options.environment });
+    const advice = `For the file's content, run ${again} with the file on standard input.`;
     printWarning(`The value of ${name} begins with @, and is stored as that text. ${advice}`, self);
   }
   using session = await openEnvironment(await environmentOf(options.environment), "write", self);

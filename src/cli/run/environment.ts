@@ -135,9 +135,10 @@ function harmless(name: string, reference: Reference, { environment }: Sources):
     return { name, template: [reference], origin };
   }
   const inProject = allowed ? `list it under "allow" in the project file, or ` : "";
+  const removal = quotedCommand("unset", name, { environment: environment?.name });
   throw new ResolveError(
     `${origin} would set ${name}, which controls ${describeWhatItControls(name)}. ` +
-      `To allow that, ${inProject}add --env '${name}=${origin}'; or remove it with ${quotedCommand("unset", name)}`,
+      `To allow that, ${inProject}add --env '${name}=${origin}'; or remove it with ${removal}`,
   );
 }
 

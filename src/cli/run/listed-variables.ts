@@ -62,7 +62,8 @@ export async function environmentVariables(
 }
 
 function noVariables(folders: readonly string[]): string {
-  return `There is no variable in ${folders.join(" or ")} yet. Add some with ${quotedCommand("import")}, "set" or "promote"`;
+  const importing = quotedCommand("import", "FILE", { environment: folders.at(-1) });
+  return `There is no variable in ${folders.join(" or ")} yet. Add some with ${importing}, "set" or "promote"`;
 }
 
 function requireVariables(folders: readonly Folder[], { warn }: ListingDeps): void {

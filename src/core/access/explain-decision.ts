@@ -181,7 +181,10 @@ function describeStatement(considered: ConsideredStatement, request: AccessReque
   return `${name} would ${verb} it, but does not apply: ${reasons}.`;
 }
 
-/** A statement that names only the account, as a key's default policy does, allows nothing. */
+/**
+ * A statement that names only the account, as a key's default policy does, is not enough by itself.
+ * The caller also needs an Allow of their own.
+ */
 function describeEffect(
   { source, statement }: LocatedStatement,
   { caller }: AccessRequest,

@@ -1,5 +1,5 @@
 // Finds the records of service tokens. A service token is a user whose record has `serviceToken`.
-import { serviceTokenPrefix } from "../../base/service-token-names.ts";
+import { serviceTokenDigestLength, serviceTokenPrefix } from "../../base/service-token-names.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { holderId } from "../../core/services/authorization/grant-holders.ts";
@@ -24,7 +24,7 @@ export type Credential = AccessKeyRecord | AccessTokenRecord;
  * policy may exempt a name such as `*-admin` from a Deny.
  */
 export function toUserName(folder: string, name: string): string {
-  return serviceTokenPrefix + digestOf(`${folder} ${name}`).slice(0, 24);
+  return serviceTokenPrefix + digestOf(`${folder} ${name}`).slice(0, serviceTokenDigestLength);
 }
 
 export function findTokenUser(

@@ -68,6 +68,15 @@ describe("a command for an environment", () => {
     });
   }
 
+  it("names that environment in the commands that it advises", async () => {
+    await fails("promote APP/prod/ APP/dev/", /holdfast set NAME -e APP\/prod\//);
+    admin.write("key.pem", "key");
+    const { stderr } = await admin.type("set -e APP/prod/ KEY=@key.pem");
+    assert.match(stderr, /holdfast set KEY -e APP\/prod\//);
+    await admin.store({ "prod/NODE_OPTIONS": "-v" });
+    await admin.fails("run -e APP/prod/ -- true", /holdfast unset NODE_OPTIONS -e APP\/prod\//);
+  });
+
   it("changes nothing in a dry run", async () => {
     await ok("env delete APP/dev/ --dry-run");
     await ok("set -e APP/dev/ A=1 --propose --reason Why --dry-run");

@@ -97,6 +97,11 @@ describe("the reports about an environment", () => {
 
     assert.equal(exitCode, 1);
     assert.match(output, /is a folder: "holdfast access grants --prefix \S+\/plain\/" lists/);
+    assert.doesNotMatch(output, /secret list/);
+  });
+
+  it("warn of a mistyped folder, whose empty list of grants would look like no access", async () => {
+    assert.match(await ok("access grants --prefix APP/prdo/"), /Did you mean APP\/prod\/\?/);
   });
 
   it("list a grant that a leaver gave only until it is revoked", async () => {

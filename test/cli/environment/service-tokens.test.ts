@@ -138,10 +138,14 @@ describe("holdfast token", () => {
     await lead.typed("token create ci -e dev");
     const user = /user\/service-token-\w+/.exec(await lead.ok("access grants -o json"))?.[0];
     admin.write("p.json", policyText({ Effect: "Allow", Action: "sts:AssumeRole", Resource: "*" }));
+    const arn = `arn:aws:iam::000000000000:${user}`;
 
-    for (const line of [`attach auditor ${user}`, `put p --file p.json --of ${user}`]) {
+    for (const line of [`attach auditor ${arn}`, `put p --file p.json --of ${user}`]) {
       assert.match((await admin.here(`access policy ${line}`)).output, /only a Deny applies/);
     }
+    await node.user("service-token-ci");
+    const { output } = await admin.here("access policy attach auditor user/service-token-ci");
+    assert.doesNotMatch(output, /Warning/);
   });
 
   it("tells a manager who revokes its grant how it is replaced", async () => {
