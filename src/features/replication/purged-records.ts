@@ -6,11 +6,12 @@ import { decodePurged, purgedTable } from "../../core/machine/history.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
 import { purgedName, type PurgedRecord } from "../../core/secrets/history-entry.ts";
-import { recordsOf } from "../../core/services/all-records.ts";
+import { contentsOf, recordsOf } from "../../core/services/all-records.ts";
 import { propose, type ProposingCall } from "../../core/services/operation-call.ts";
 import { purgedFrom, purgedTo } from "../../core/storage/codecs/history-fields.ts";
 import type { Fields } from "../../core/storage/codecs/internal-codec.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { lastDeletion } from "./deleted-secrets.ts";
 import { isSharedWith } from "./peer-gaps.ts";
 import type { RegionWire } from "./region-wire.ts";
@@ -76,6 +77,25 @@ export async function unknownPurged(
 export function isLive(view: QueryView, name: string, arn: string): boolean {
   const secret = view.secret(name, "once");
   return secret !== undefined && !isEmptied(secret) && arnSuffix(secret.arn) === suffixOf(arn);
+}
+
+/**
+ * Returns the time before which every document of a deleted secret is obsolete.
+ *
+ * That is usually the time of the deletion. But a former primary may write after its successor has
+ * deleted the secret, and send that write to a third region. Once it learns of the deletion, it
+ * retains the write as an orphan, and the third region's replica is obsolete too.
+ */
+export async function obsoleteBefore(
+  view: QueryView,
+  { name, arn, deletedAt }: ReturnType<typeof decodePurged>,
+): Promise<number> {
+  if (isLive(view, name, arn)) return deletedAt;
+  let before: number = deletedAt;
+  for await (const [orphan] of contentsOf(view, recordTables.orphan, `${name} `)) {
+    if (suffixOf(orphan.arn) === suffixOf(arn)) before = Math.max(before, orphan.writtenAt + 1);
+  }
+  return before;
 }
 
 function suffixOf(arn: string): string {

@@ -8,6 +8,7 @@ import { assertRefused } from "../../core/services/service-node.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
 import { RegionInProcess } from "./region-in-process.ts";
+import { addStandbys } from "./standby-play.ts";
 
 const secretId = "db";
 
@@ -74,5 +75,34 @@ describe("a secret whose recovery window ends before its former copy has heard",
     await timers.run();
 
     assert.equal(await home.value(secretId), "first");
+  });
+});
+
+describe("a replica that a former primary creates after the new one has deleted the secret", () => {
+  it("is removed by a comparison, and its last value stays as an orphan", async () => {
+    const fleet = await FleetInProcess.open("us-east-1", "eu-west-1", "ap-south-1");
+    const [former, taker, third] = fleet.regions;
+    assert.ok(former && taker && third);
+    const value = (number: number) => ({
+      clientRequestToken: versionToken(number),
+      secretString: `value ${number}`,
+    });
+    await addStandbys(fleet);
+    await former.call("CreateSecret", { name: secretId, ...value(1) });
+    await former.push(taker.name);
+    await taker.call("FailOver", { from: former.name });
+    await taker.call("DeleteSecret", { secretId, forceDeleteWithoutRecovery: true });
+    await taker.push(third.name);
+    fleet.clock.advance(1_000);
+    await former.call("PutSecretValue", { secretId, ...value(2) });
+    await former.push(third.name);
+    await fleet.settle();
+    assert.equal(await third.value(secretId), "value 2");
+
+    const { stranded } = await former.call("CompareRegion", { region: third.name });
+
+    assert.deepEqual(stranded, []);
+    for (const { group } of fleet.regions) assert.equal(group.view.secret(secretId), undefined);
+    assert.ok(await former.orphanWith(secretId, "value 2"));
   });
 });

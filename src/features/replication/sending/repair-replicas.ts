@@ -31,7 +31,7 @@ import { ownLinkKeys } from "./own-link-keys.ts";
 import { outcomes } from "../region-wire.ts";
 import { noteContact } from "../../../core/services/follow-ups.ts";
 import { requireKeyring } from "../../../core/services/deps.ts";
-import { sendPurged } from "../purged-records.ts";
+import { obsoleteBefore, sendPurged } from "../purged-records.ts";
 
 /** Secrets in one Raft entry. */
 const batchSize = 200;
@@ -228,10 +228,13 @@ async function removeDeleted(
   const stranded: string[] = [];
   const removals: Fields<"ParcelItem">[] = [];
   for (const { name, suffix } of replicas) {
-    const { family, deletedAt: deletedAtMs } =
-      (await lastDeletion(group.view, textOr(name), textOr(suffix))) ?? {};
-    if (family === undefined) stranded.push(textOr(name));
-    else removals.push({ name, suffix, family, deletedAtMs });
+    const deletion = await lastDeletion(group.view, textOr(name), textOr(suffix));
+    if (deletion?.family === undefined) {
+      stranded.push(textOr(name));
+      continue;
+    }
+    const deletedAtMs = await obsoleteBefore(group.view, deletion);
+    removals.push({ name, suffix, family: deletion.family, deletedAtMs });
   }
   for (let at = 0; at < removals.length; at += batchSize) {
     const items = removals.slice(at, at + batchSize);
