@@ -32,7 +32,11 @@ export async function remainingRules(
   const isMaker = makerTest(records, holder);
   const messages: string[] = [];
   for (const { folder, rule, isVisible } of await rulesAround(call, withoutExceptions(revoked))) {
-    const isParty = isAmong([...rule.approvers, ...rule.breakGlass], ids);
+    const rights = [
+      ...(isAmong(rule.approvers, ids) ? ["approve"] : []),
+      ...(isAmong(rule.breakGlass, ids) ? ["break the glass"] : []),
+    ];
+    const isParty = rights.length > 0;
     const isSetter = rule.setBy !== undefined && isMaker(rule.setBy);
     if (!isVisible && (isParty || isSetter)) {
       messages.push(
@@ -41,7 +45,7 @@ export async function remainingRules(
     }
     if (isVisible && isParty) {
       messages.push(
-        `An approval rule on ${folder} still lets ${holder} approve or break the glass. To take them, or their whole group, out of it: ${commandWithout(records, folder, rule, ids)}`,
+        `An approval rule on ${folder} still lets ${holder} ${rights.join(" or ")}. To take them, or their whole group, out of it: ${commandWithout(records, folder, rule, ids)}`,
       );
     }
     if (isVisible && isSetter) {

@@ -193,7 +193,7 @@ describe("grants and access requests in two regions", () => {
     const revoked = await europe.call("DeleteGrant", { holder: "user/dana", prefix: "prod/" });
 
     assert.deepEqual(await mayRead(), [false, false]);
-    assert.match(revoked.warnings?.join() ?? "", /prod\/ still lets user\/dana approve or break/);
+    assert.match(revoked.warnings?.join() ?? "", /prod\/ still lets user\/dana break the glass/);
   });
 
   it("show no health finding about other people's secrets", async () => {

@@ -189,7 +189,7 @@ function judgeValue(seen: Sighting, versions: readonly Compared[]): Judgement {
   if (isUnappliedProposal([seen, versions])) {
     return {
       state: "replaced",
-      why: "a proposal that was not applied, whose value may be stored anyway",
+      why: "a proposal that was not applied, so nothing was replaced, but its value may work at its issuer",
     };
   }
   return judgeUnretired(seen, versions);

@@ -15,7 +15,7 @@ function describeCoverage(checklist: Checklist, gaps: readonly string[]): string
   const { length } = findUnchecked(checklist, gaps);
   if (length > 0) return `${formatCount(length, "thing")} could not be checked or done.`;
   return checklist.hasUnappliedProposals
-    ? "Everything could be checked. Copies of a value that was proposed and never stored cannot be found."
+    ? "Copies of a value that was proposed and never stored cannot be found. Everything else could be checked."
     : "Everything could be checked.";
 }
 
