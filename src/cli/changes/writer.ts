@@ -49,7 +49,9 @@ export function hasOverrideFlag(self: Command): boolean {
 
 /** Throws `UsageError` unless the person types `word`. The flag --yes never skips this question. */
 export async function confirmOverride(word: string): Promise<void> {
-  if ((await promptForLine(`To override the protection, type ${word}: `)) === word) return;
+  const typed = await promptForLine(`To override the protection, type ${word}: `);
+  // The warning above the prompt has the environment's name with its final slash.
+  if (overrideWord(typed) === word) return;
   throw new UsageError(`Nothing was changed: type "${word}" to override the protection`);
 }
 

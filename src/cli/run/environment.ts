@@ -206,7 +206,7 @@ async function requireSecrets(flags: readonly Variable[], resolver: Resolver): P
   for (const { name, template } of flags) {
     await resolver.render(template).catch((error: unknown) => {
       if (!(error instanceof HoldfastError) || error.code !== "secret_not_found") throw error;
-      const advice = `--env takes a reference, not a value: give ${name} a plain value with --set.`;
+      const advice = `--env takes a reference. If you meant a plain value for ${name}, give it with --set.`;
       throw new HoldfastError(`${error.message} ${advice}`, error, { cause: error });
     });
   }

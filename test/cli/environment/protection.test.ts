@@ -194,6 +194,11 @@ describe("a command that writes", () => {
       await assert.rejects(served());
     });
 
+    it("is overridden by typing that name with its final slash", async () => {
+      const typed = admin.named("APP/prod/\n");
+      assert.equal((await admin.here("unset -e APP/prod/ PORT", typed)).exitCode, 0);
+    });
+
     it("is overridden by a fixed word if the caller may not see the environment", async () => {
       const owner = await admin.as("owner", "manage APP/base/");
       const { exitCode, output } = await owner.here("secret delete APP/base/db", "override\n");
