@@ -63,6 +63,15 @@ describe("holdfast login with an address", () => {
     assert.equal((await type("run printenv PORT", "", colleague)).stdout, "3000\n");
   });
 
+  it("says which line an existing project file lacks for a colleague's login", async () => {
+    await type("setup cafe", "", node.environment);
+    await type(`login ${url()}`, `yes\n${token()}`);
+
+    const { stdout } = await type("setup cafe");
+
+    assert.ok(stdout.includes(`add this line to it: server: ${url()}\n`), stdout);
+  });
+
   it("lets a project file select a login, but not direct a token or replace a login", async () => {
     const other = {
       endpoint: `localhost:${closedPort}`,

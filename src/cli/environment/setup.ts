@@ -272,7 +272,11 @@ function soleOf(names: readonly string[]): string | undefined {
 /** The file stays as it is, but this region may lack definitions. */
 async function completed(task: Setup, project: ApplicationProject): Promise<SetupOutput> {
   const { names, notes, effect } = await defineMissing(task);
-  return result(project, names, [alreadySetUp(names), ...notes], effectJson(effect));
+  const lines = [alreadySetUp(names), ...notes];
+  if (project.server === undefined && task.server !== undefined) {
+    lines.push(`So that colleagues can sign in, add this line to it: server: ${task.server}`);
+  }
+  return result(project, names, lines, effectJson(effect));
 }
 
 function alreadySetUp(names: readonly string[]): string {
