@@ -331,5 +331,5 @@ function requestText(request: AccessRequestDescription): string {
   if (state === "approved") return `${start}${until(request.expiresDate)}.${note}${opens}`;
   if (state !== "pending") return `${start}.`;
   const missing = required - request.approvedBy.length;
-  return `${start}. The access would last ${durationOf(durationSeconds)}.${opens} It needs ${missing} more approval(s): ${commandLine("access approve", id)}`;
+  return `${start}. The access would last ${durationOf(durationSeconds)}.${opens} It needs ${missing} more ${missing === 1 ? "approval" : "approvals"}: ${commandLine("access approve", id)}`;
 }

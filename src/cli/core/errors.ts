@@ -8,6 +8,7 @@ import {
   styled,
   withoutCredentials,
 } from "../../base/terminal.ts";
+import { durationOf } from "../../base/time-text.ts";
 import type { CallErrorCode, HoldfastError } from "../../client/call-errors.ts";
 import { splitDenial } from "../../contract/denial-remedy.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -218,7 +219,12 @@ function failureOf(error: unknown, command: Command): Failure {
   return { Code: "usage", Message: message, Hint: helpHint(command), ExitCode: exitCodes.usage };
 }
 
-function hintFor({ code, decisionId }: HoldfastError, command: Command): string {
+/** The server's validation counts seconds, although an option takes a duration such as `8d`. */
+const tooManySeconds = /at '\w+Seconds' .* less than or equal to (\d+)/;
+
+function hintFor({ code, decisionId, message }: HoldfastError, command: Command): string {
+  const [, maxSeconds] = tooManySeconds.exec(message) ?? [];
+  if (maxSeconds !== undefined) return `The longest duration is ${durationOf(Number(maxSeconds))}.`;
   if (decisionId !== undefined) {
     const why = `Run ${quotedCommand("access explain", decisionId)} as an administrator to see why.`;
     return [hints[code], why].filter(Boolean).join(" ");

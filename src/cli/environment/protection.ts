@@ -41,7 +41,7 @@ export async function setProtection(session: Session, request: Request): Promise
 function describeChange(label: string, { isProtected, dryRun }: Request): string {
   if (dryRun) return `Would ${isProtected ? "protect" : "end the protection of"} ${label}.`;
   return isProtected
-    ? `Protected ${label}. The server rejects every write that would stop it.`
+    ? `Protected ${label}. The server rejects a write that would remove a variable, or make it unreadable.`
     : `${label} is no longer protected.`;
 }
 
@@ -126,5 +126,7 @@ async function tryToProtect(
 async function acceptsOffer(client: HoldfastClient, folder: string): Promise<boolean> {
   const checks = [{ action: "holdfast:PutGrant", resource: definitionName(folder) }];
   if ((await client.checkPermissions({ checks })).allowed[0] !== true) return false;
-  return agreesByDefault(`Protect ${folder}, so that no client can stop it by accident?`);
+  return agreesByDefault(
+    `Protect ${folder}, so that no client can remove or break a variable by accident?`,
+  );
 }

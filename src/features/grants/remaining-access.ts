@@ -1,7 +1,7 @@
 // What is left after access to a folder is taken away: each way in which the holder still reaches
 // it, with the command that closes that way. A message names only what the caller may see.
 import { actionsOfLevel, rankOf } from "../../core/access/grant-policy.ts";
-import { overlaps, prefixText, secretOf } from "../../core/access/grant-scope.ts";
+import { contains, overlaps, prefixText, secretOf } from "../../core/access/grant-scope.ts";
 import type { Principal } from "../../core/access/principal.ts";
 import { prefixesOf } from "../../core/access/statement-prefixes.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
@@ -333,7 +333,9 @@ class Search {
       const { parent = from.grant, share } = from.through ?? {};
       const { prefix } = this.#revoked;
       if (isOwn || maySeeGrant(this.#call, parent, share?.readersOf ?? prefix)) {
-        return `the ${name}. To close it${whole}: ${closingCommand(holder, parent)}`;
+        const isWider = !share && parent.prefix !== prefix && contains(parent.prefix, prefix);
+        const reach = isWider ? `, and with it the rest of ${prefixText(parent.prefix)}` : "";
+        return `the ${name}. To close it${whole}${reach}: ${closingCommand(holder, parent)}`;
       }
       if (!share || !maySeeGrant(this.#call, share, prefix)) return this.#hidden("a grant");
       const readers = shareHolder(share.readersOf);

@@ -104,6 +104,20 @@ describe("the reports about an environment", () => {
     assert.match(await ok("access grants --prefix APP/prdo/"), /Did you mean APP\/prod\/\?/);
   });
 
+  it("give the limit of a duration in days", async () => {
+    const line = "access approval set APP/prod/ --level read --approvers user/admin --max 8d";
+
+    assert.match((await admin.here(line)).output, /The longest duration is 7 days\./);
+  });
+
+  it("say how much the closing of a wider grant takes away", async () => {
+    await admin.as("ann", "write APP/");
+
+    const warning = await ok(`access grant ${ann} read APP/prod/`);
+
+    assert.match(warning, /To close it, and with it the rest of APP\/: holdfast access revoke/);
+  });
+
   it("list a grant that a leaver gave only until it is revoked", async () => {
     await ok("access grant user/admin read APP/plain/", await admin.as("ann", "manage APP/"));
     const report = async () => await ok(`access offboard ${ann} --dry-run`);
