@@ -69,7 +69,7 @@ describeConsole("the first sight of a screen", (harness) => {
     await shown(page, "can no longer sign in to us-east-1, but still has access in 3 other ways");
     await shown(page, /\d+ credentials must be replaced, 13 of them in protected environments/);
     await shown(page, "Check that someone else owns api/, billing/, shop/.");
-    await shown(page, "Everything could be checked");
+    await shown(page, "never stored cannot be found. Everything else could be checked.");
     assert.doesNotMatch(await page.getByRole("status").first().innerText(), /--\w/);
     const groups = await page.getByText(/^Still in use: /).allInnerTexts();
     assert.ok(
