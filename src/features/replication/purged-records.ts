@@ -88,7 +88,7 @@ export function isLive(view: QueryView, name: string, arn: string): boolean {
  */
 export async function obsoleteBefore(
   view: QueryView,
-  { name, arn, deletedAt }: ReturnType<typeof decodePurged>,
+  { name, arn, deletedAt }: Pick<ReturnType<typeof decodePurged>, "name" | "arn" | "deletedAt">,
 ): Promise<number> {
   if (isLive(view, name, arn)) return deletedAt;
   let before: number = deletedAt;

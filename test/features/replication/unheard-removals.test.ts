@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import { epochMs } from "../../../src/base/ids.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
+import { obsoleteBefore } from "../../../src/features/replication/purged-records.ts";
 import { applyCommand } from "../../../src/core/machine/apply.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { PurgeJob } from "../../../src/core/services/jobs/purge-job.ts";
@@ -104,5 +106,27 @@ describe("a replica that a former primary creates after the new one has deleted 
     assert.deepEqual(stranded, []);
     for (const { group } of fleet.regions) assert.equal(group.view.secret(secretId), undefined);
     assert.ok(await former.orphanWith(secretId, "value 2"));
+  });
+});
+
+describe("an orphan that was written after a deletion", () => {
+  it("makes nothing obsolete if its secret exists, or another secret was deleted", async () => {
+    const fleet = await FleetInProcess.open("us-east-1", "eu-west-1");
+    const [former, taker] = fleet.regions;
+    assert.ok(former && taker);
+    await addStandbys(fleet);
+    const first = { name: secretId, clientRequestToken: versionToken(1), secretString: "first" };
+    const { arn = "" } = await former.call("CreateSecret", first);
+    await fleet.settle();
+    await taker.call("FailOver", { from: former.name });
+    const lost = { secretId, clientRequestToken: versionToken(2), secretString: "lost" };
+    await former.call("PutSecretValue", lost);
+    await fleet.settle();
+    assert.ok(await former.orphanWith(secretId, "lost"));
+
+    for (const deleted of [arn, arn.replace(/\w{6}$/, "Other1")]) {
+      const deletion = { name: secretId, arn: deleted, deletedAt: epochMs(1) };
+      assert.equal(await obsoleteBefore(former.group.view, deletion), 1);
+    }
   });
 });

@@ -106,7 +106,7 @@ export function listSpellings(typed: string): readonly string[] {
 const lookUpGrant: LookUp = async (inquiry, { target }) => {
   const { holder, level, prefix } = parseGrantTarget(target);
   const isSame = (grant: GrantDescription): boolean =>
-    grant.level === level && listSpellings(prefix).includes(grant.prefix ?? "");
+    grant.level === level && listSpellings(prefix).some((each) => each === grant.prefix);
   const remains = await mayExist(
     inquiry.call(nearestRegion, "ListGrants", { holder, prefix }),
     (page) => page.grants.some(isSame) || page.nextToken !== undefined,
