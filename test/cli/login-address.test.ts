@@ -9,6 +9,7 @@ import {
   readFileSync,
   writeFileSync,
 } from "node:fs";
+import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { closedPort } from "../support/private-server.ts";
@@ -163,6 +164,16 @@ describe("holdfast login with an address", () => {
       assert.equal((await type(`login ${url()}`, token(), shell)).exitCode, 0);
       assert.equal((await type("secret list")).exitCode, 0);
     }
+  });
+
+  it("does not try to store a piped CA that the system trusts anyway", async () => {
+    const SSL_CERT_FILE = setting("HOLDFAST_CA_FILE");
+    await using ca = await open(SSL_CERT_FILE);
+    const line = `login ${url()} --ca-file /proc/${process.pid}/fd/${ca.fd}`;
+
+    const { exitCode, stderr } = await type(line, token(), { SSL_CERT_FILE });
+
+    assert.equal(exitCode, 0, stderr);
   });
 
   it("names what it tried if nothing responds, and rejects what is no address", async () => {

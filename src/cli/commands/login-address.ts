@@ -16,7 +16,13 @@ import { readFailure } from "../../base/text-file.ts";
 import { writeWholeFile } from "../../base/whole-file.ts";
 import { CommandError, CommandFailure, exitCodes, UsageError } from "../core/errors.ts";
 import { withRegionCas } from "../../client/region-cas.ts";
-import { profilesPath, readProfiles, regionCasPath, type Profile } from "../core/profiles.ts";
+import {
+  isLastingFile,
+  profilesPath,
+  readProfiles,
+  regionCasPath,
+  type Profile,
+} from "../core/profiles.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface Found {
@@ -236,7 +242,8 @@ class Trust {
       const handshake = ca === "" ? undefined : await shakeHands(server, ca).catch(() => undefined);
       return handshake !== undefined && handshake.distrust === undefined;
     };
-    for (const file of this.#known) {
+    const files = distrust === undefined ? this.#known.filter(isLastingFile) : this.#known;
+    for (const file of files) {
       for (const ca of bundlesOf(file, endpoints)) if (await verifies(ca)) return { file, ca };
     }
     if (distrust === undefined) return undefined;

@@ -1,5 +1,5 @@
 // `holdfast login`, `logout` and `profile`, which store connection settings, and `console`.
-import { mkdirSync, statSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { Option, type Command } from "commander";
@@ -22,6 +22,7 @@ import { UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import {
   changeProfiles,
+  isLastingFile,
   namedProfile,
   profileAt,
   profilesPath,
@@ -310,7 +311,7 @@ function profileFrom(given: Settings, before: Profile | undefined): Profile {
 }
 
 function lastingPath(file: string): string {
-  if (statSync(file).isFile() && !/^\/(dev\/(fd|stdin)|proc)\b/.test(file)) return resolve(file);
+  if (isLastingFile(file)) return resolve(file);
   throw new UsageError(`Cannot store the path "${file}" in a profile: expected a regular file`);
 }
 

@@ -175,3 +175,9 @@ function fileText({ current, byName }: Profiles): string {
     `The profiles would exceed 1 MiB: run ${quotedCommand("profile delete")} first`,
   );
 }
+
+/** Whether a profile can name the file. A later command could not read a pipe again. */
+export function isLastingFile(file: string): boolean {
+  const isRegular = statSync(file, { throwIfNoEntry: false })?.isFile() === true;
+  return isRegular && !/^\/(dev\/(fd|stdin)|proc)\b/.test(file);
+}
