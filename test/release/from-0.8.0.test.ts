@@ -1,0 +1,7 @@
+import { describeMixedRegions } from "./mixed-regions.ts";
+import { describeLibraryDuringMove } from "./library-during-move.ts";
+import { describeRollingUpgrade } from "./rolling-upgrade.ts";
+
+describeRollingUpgrade("0.8.0");
+describeMixedRegions("0.8.0");
+describeLibraryDuringMove("0.8.0");
