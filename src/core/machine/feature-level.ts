@@ -6,7 +6,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { since } from "../../contract/feature-levels.ts";
 
 /** The highest feature level that this release supports. */
-export const ownFeatureLevel = 18;
+export const ownFeatureLevel = 19;
 
 /** The level of the first release, 0.1.0. Every member supports it, announced or not. */
 export const firstFeatureLevel = 12;
