@@ -32,8 +32,8 @@ const jobs = Math.max(2, availableParallelism());
 const inParallel = ["--parallel", "--jobs", String(jobs)];
 
 /**
- * `npm test`: the static checks and the first tier. `--coverage` runs both tiers, and arguments for
- * mocha select tests from both.
+ * `npm test`: the first tier. `--coverage` runs both tiers, and arguments for mocha select tests
+ * from both.
  *
  * @param {string[]} args
  */
@@ -46,8 +46,6 @@ export async function testFirstTier(args) {
     const files = args.some((arg) => arg.endsWith(".js")) ? [] : tiers().all;
     return conclude([await runMocha("tests", [...args, ...files])]);
   }
-  // The checks end before the tests begin, because most of them use every core.
-  const checks = await runStaticChecks(jobs);
   if (isFreshClone && args.includes("--record")) recordTimes({ [preparation]: process.uptime() });
   const rules = ["--forbid-pending", "--require", "./scripts/only-node.cjs"];
   const tests = await runMocha(
@@ -55,7 +53,7 @@ export async function testFirstTier(args) {
     [...inParallel, ...rules, ...args, ...tiers().first],
     "progress",
   );
-  return conclude([...checks, tests, budget()]);
+  return conclude([tests]);
 }
 
 function budget() {

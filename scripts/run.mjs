@@ -43,7 +43,7 @@ const commands = {
   test: withHelp(
     async () => (await checks()).testFirstTier(args),
     "npm test -- [--record | --coverage | mocha's options]",
-    `Runs the static checks and the first tier of tests. --coverage and --grep TEXT use both tiers.
+    `Runs the first tier of tests. --coverage and --grep TEXT use both tiers.
 
 ${recordHelp}`,
   ),
@@ -72,7 +72,7 @@ ${recordHelp}`,
   lint: withHelp(
     async () => (await checks()).lint(),
     "npm run lint",
-    "Runs the static checks of npm test: types, format, lint rules, unused code, protos and the budget.",
+    "Runs the static checks: types, format, lint rules, unused code, protos and the budget of npm test.",
   ),
   campaign: runCampaign,
 };

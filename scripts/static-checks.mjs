@@ -1,4 +1,4 @@
-// The static checks of `npm test` and `npm run lint`.
+// The static checks of `npm run lint`.
 import { execFile } from "node:child_process";
 
 /** The longest come first, so that no core idles at the end. */

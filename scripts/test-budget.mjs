@@ -5,7 +5,7 @@ const budgetSeconds = 240;
 const cores = 2;
 
 /** The record in test/times.json of what precedes the tests in a fresh clone. */
-export const preparation = "installation, build and static checks";
+export const preparation = "installation and build";
 
 /**
  * @param {Record<"all" | "first", string[]>} tiers

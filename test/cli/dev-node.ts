@@ -42,6 +42,9 @@ interface Choices {
   readonly restore?: Pick<RestoreOrder, "file" | "unsealFile" | "newKeys">;
 }
 
+/** At the default rate, a file whose every test stores a batch would spend its time waiting. */
+const limits = { requestsPerSecond: { batchChange: 1_000 } };
+
 export async function startDevNode({
   clock,
   region,
@@ -61,7 +64,7 @@ export async function startDevNode({
   const report = () => undefined;
   await prepareDirectory(order, directory, report);
   const written = JSON.parse(readFileSync(directory.config, "utf8")) as object;
-  writeFileSync(directory.config, JSON.stringify({ ...written, ...settings }));
+  writeFileSync(directory.config, JSON.stringify({ ...written, limits, ...settings }));
   const configuration = loadConfiguration(directory.config);
   const node = await startNode(
     configuration,

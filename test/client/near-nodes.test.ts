@@ -1,7 +1,7 @@
 // A client whose nodes are near, distant or silent. Each endpoint is a proxy to the same server.
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { describe } from "mocha";
 import { nearestFirst } from "../../src/base/nearby-addresses.ts";
 import { realWorld } from "../../src/client/client-calls.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
@@ -9,56 +9,61 @@ import { NodeSurvey } from "../../src/client/node-survey.ts";
 import { Routes } from "../../src/client/routes.ts";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { fairWeather, LinkProxy, type Weather } from "../nemesis/link-proxy.ts";
-import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
+import { serveRegion, token } from "../support/grpc-region.ts";
 import { SetClock } from "../support/set-clock.ts";
+import { sideBySide } from "../support/side-by-side.ts";
 import { hangMs, until } from "../support/waiting.ts";
 
 const silent: Weather = { ...fairWeather, cut: new Set(["there", "back"]) };
 const distant: Weather = { ...fairWeather, delayMs: 100 };
 
+/** These cases wait in real time for a silent node, so their waits overlap. */
+const it = sideBySide(8);
+
+async function threeSites() {
+  const served: string[] = [];
+  const responders: number[] = [];
+  const clock = new SetClock();
+  const region = await serveRegion(async (operation) => ({ name: String(served.push(operation)) }));
+  const links = await Promise.all([0, 1, 2].map(() => LinkProxy.listen(region.port, () => 0)));
+  const endpoints = links.map(({ port }) => `127.0.0.1:${port}`);
+  const client = new HoldfastClient(
+    {
+      endpoints,
+      ca: region.ca,
+      token,
+      // No attempt times out, so a client that waited for a silent node would hang.
+      deadlineMs: 30 * hangMs,
+      onAnswer: ({ endpoint }) => responders.push(endpoints.indexOf(endpoint)),
+    },
+    { ...realWorld, clock, entropy: { ...realWorld.entropy, below: () => 0 } },
+  );
+  return {
+    served,
+    responders,
+    clock,
+    links,
+    endpoints,
+    client,
+    arrange: (...weather: Weather[]): void => {
+      for (const [at, link] of links.entries()) link.weather = weather[at] ?? fairWeather;
+    },
+    /** Returns the number of the node that responded. */
+    read: async (): Promise<number | undefined> => {
+      await client.getSecretValue({ secretId: "db" });
+      return responders.at(-1);
+    },
+    async [Symbol.asyncDispose]() {
+      client.close();
+      for (const each of [...links, region]) await each[Symbol.asyncDispose]();
+    },
+  };
+}
+
 describe("a client of nodes at several sites", () => {
-  let region: GrpcRegion;
-  let links: LinkProxy[];
-  let endpoints: string[];
-  let clock: SetClock;
-  let client: HoldfastClient;
-  let served: string[];
-  let responders: number[];
-
-  function arrange(...weather: Weather[]): void {
-    for (const [at, link] of links.entries()) link.weather = weather[at] ?? fairWeather;
-  }
-
-  /** Returns the number of the node that responded. */
-  async function read(): Promise<number | undefined> {
-    await client.getSecretValue({ secretId: "db" });
-    return responders.at(-1);
-  }
-
-  beforeEach(async () => {
-    [served, responders, clock] = [[], [], new SetClock()];
-    region = await serveRegion(async (operation) => ({ name: String(served.push(operation)) }));
-    links = await Promise.all([0, 1, 2].map(() => LinkProxy.listen(region.port, () => 0)));
-    endpoints = links.map(({ port }) => `127.0.0.1:${port}`);
-    client = new HoldfastClient(
-      {
-        endpoints,
-        ca: region.ca,
-        token,
-        // No attempt times out, so a client that waited for a silent node would hang.
-        deadlineMs: 30 * hangMs,
-        onAnswer: ({ endpoint }) => responders.push(endpoints.indexOf(endpoint)),
-      },
-      { ...realWorld, clock, entropy: { ...realWorld.entropy, below: () => 0 } },
-    );
-  });
-
-  afterEach(async () => {
-    client.close();
-    for (const each of [...links, region]) await each[Symbol.asyncDispose]();
-  });
-
   it("starts with a near node, and looks again after a minute", async () => {
+    await using sites = await threeSites();
+    const { arrange, read, endpoints, clock } = sites;
     arrange(silent, distant);
     assert.deepEqual(await nearestFirst(endpoints), [endpoints[2], endpoints[0], endpoints[1]]);
     assert.equal(await read(), 2);
@@ -70,6 +75,8 @@ describe("a client of nodes at several sites", () => {
   });
 
   it("repeats a read at the nearest other node when its own falls silent, but never a write", async () => {
+    await using sites = await threeSites();
+    const { arrange, read, client, responders, served } = sites;
     arrange(fairWeather, distant, distant);
     assert.equal(await read(), 0);
     arrange(silent, distant);
@@ -86,6 +93,8 @@ describe("a client of nodes at several sites", () => {
   });
 
   it("repeats a read of an environment at another node when its own falls silent", async () => {
+    await using sites = await threeSites();
+    const { arrange, read, client, responders } = sites;
     arrange(fairWeather, distant, distant);
     assert.equal(await read(), 0);
     arrange(silent, distant);
@@ -96,6 +105,8 @@ describe("a client of nodes at several sites", () => {
   });
 
   it("leaves a node that responds but has no leader, if another has one", async () => {
+    await using sites = await threeSites();
+    const { endpoints, clock } = sites;
     const [cutOff, other] = [{ endpoint: endpoints[0] ?? "" }, { endpoint: endpoints[1] ?? "" }];
     const routes = new Routes([cutOff, other], { clock, first: 0, reads: "stick" });
     const survey = new NodeSurvey(routes, clock, async (node) => node === other);
@@ -109,6 +120,8 @@ describe("a client of nodes at several sites", () => {
   });
 
   it("keeps waiting for a slow call if no node responds to a probe", async () => {
+    await using sites = await threeSites();
+    const { links, endpoints, clock } = sites;
     for (const link of links.splice(0)) await link[Symbol.asyncDispose]();
     const [one, other] = [{ endpoint: endpoints[0] ?? "" }, { endpoint: endpoints[1] ?? "" }];
     const routes = new Routes([one, other], { clock, first: 0, reads: "stick" });
@@ -117,8 +130,8 @@ describe("a client of nodes at several sites", () => {
     assert.equal(await survey.unlessSilent(one, pause(700, "late")), "late");
   });
 
-  it("spreads over the near nodes only, until those have failed", () => {
-    const settings = { clock, first: 0, draw: (below: number) => below - 1 };
+  it("spreads over the near nodes only, until those have failed", async () => {
+    const settings = { clock: new SetClock(), first: 0, draw: (below: number) => below - 1 };
     const [spread, stick] = (["spread", "stick"] as const).map((reads) => {
       const routes = new Routes(["far", "a", "b"], { ...settings, reads });
       routes.prefer(["a", "b"]);

@@ -1,4 +1,4 @@
-// `npm test` with the real scripts and Mocha, in a small project whose build and checks are stubs.
+// `npm test` and `npm run lint` with the real scripts and Mocha, in a small project whose build and checks are stubs.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 
-const preparation = "installation, build and static checks";
+const preparation = "installation and build";
 const tools = [
   "oxlint/bin/oxlint",
   "typescript-native/bin/tsc",
@@ -47,6 +47,14 @@ describe("npm test", () => {
     return stdout + stderr;
   }
 
+  function assertJobs(count: number): void {
+    let running = 0;
+    const marks = readFileSync(join(project, "jobs"), "utf8");
+    const counts = Array.from(marks, (mark) => (running += mark === "(" ? 1 : -1));
+    assert.equal(counts.length, 2 * count);
+    assert.ok(Math.max(...counts) <= Math.max(2, availableParallelism()), marks);
+  }
+
   beforeEach(async () => {
     project = (await temporaryFolder()).path;
     for (const path of ["scripts", ".mocharc.json"]) {
@@ -59,9 +67,9 @@ describe("npm test", () => {
     for (const path of ["", "node_modules/."]) write(`${path}package-lock.json`, '{"packages":{}}');
     const suites = { slow: { slow: [] }, everyLanding: ["landing"], always: [], fast: [] };
     write("test/suites.json", JSON.stringify(suites));
-    times = { [preparation]: 100 };
+    times = { [preparation]: 145 };
     for (const name of ["a", "b", "c"]) {
-      add(name, `it("passes", () => { console.log("chatter"); return ${job}; });`, 90);
+      add(name, `it("passes", () => { console.log("chatter"); return ${job}; });`, 60);
     }
     add("slow", 'it("is selected", () => {});', 1_680);
     add("landing", 'it("precedes a landing", () => {});', 500);
@@ -74,24 +82,25 @@ describe("npm test", () => {
   it("prints only progress and a summary, and runs one job for each core", () => {
     const printed = run(0);
 
-    assert.match(
-      printed,
-      /3 of 3 files, 3 tests passed\n[^]*235 of 240 s[^]*\n10 passed, 0 failed\n$/,
-    );
+    assert.match(printed, /3 of 3 files, 3 tests passed\n[^]*\n3 passed, 0 failed\n$/);
     assert.doesNotMatch(printed, /chatter|passes/);
-    let running = 0;
-    const marks = readFileSync(join(project, "jobs"), "utf8");
-    const counts = Array.from(marks, (mark) => (running += mark === "(" ? 1 : -1));
-    assert.equal(counts.length, 18);
-    assert.ok(Math.max(...counts) <= Math.max(2, availableParallelism()), marks);
+    assertJobs(3);
+  });
+
+  it("leaves the static checks and the budget to npm run lint, which runs no test", () => {
+    assert.match(run(0, "lint"), /235 of 240 s[^]*\n7 passed, 0 failed\n$/);
+    assertJobs(6);
+  });
+
+  it("has npm run lint print a failed check whole", () => {
+    const check = `console.log("x".repeat(100_000) + "check's end"); process.exitCode = 1;`;
+    write("scripts/check-protos.mjs", check);
+
+    assert.match(run(1, "lint"), /check's end[^]*\n6 passed, 1 failed\n$/);
   });
 
   it("prints a failure whole, with its cause and the test's own output", () => {
     const long = '"x".repeat(100_000)';
-    write(
-      "scripts/check-protos.mjs",
-      `console.log(${long} + "check's end"); process.exitCode = 1;`,
-    );
     const error = `new Error(${long} + "test's end", { cause: new Error("the cause") })`;
     add("d", `before(() => { console.log("seed 7"); throw ${error}; }); it("a", () => {});`, 1);
     add("crash", 'it("a", () => process.kill(process.pid, "SIGKILL"));', 1);
@@ -99,12 +108,11 @@ describe("npm test", () => {
     const printed = run(1);
 
     for (const part of [
-      "check's end",
       "test's end",
       "the cause",
       "seed 7",
       "test/crash.test.ts",
-      "9 passed, 3 failed",
+      "3 passed, 2 failed",
     ]) {
       assert.ok(printed.includes(part), part);
     }
@@ -116,7 +124,7 @@ describe("npm test", () => {
       add(method, `it("starts", () => { require("child_process").${method}("true"); });`, 1);
     }
 
-    assert.match(run(1), /this test starts true\. Add its file[^]*10 passed, 6 failed\n$/);
+    assert.match(run(1), /this test starts true\. Add its file[^]*3 passed, 6 failed\n$/);
   });
 
   it("names the command that records a new file, which then counts toward the budget", () => {

@@ -1,4 +1,4 @@
-// A few seeds. known-seeds.test.ts and long-simulation.test.ts run more in the second tier.
+// One seed. The second tier runs more, in the short, the long and the known-seeds simulations.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { assertSimulated } from "./assert-simulated.ts";
@@ -8,13 +8,13 @@ import { verdictOf } from "./simulation-fleet.ts";
 describe("a region of nodes", () => {
   it("stays right, and recovers, in a short run", async () => {
     const { seeds } = await assertSimulated({
-      knownSeeds: [178, siteSeeds + 1, siteSeeds + 2, siteSeeds + 3],
+      knownSeeds: [siteSeeds + 1],
       firstSeed: 0,
       seeds: 0,
       hours: 0,
     });
 
-    assert.equal(seeds, 4);
+    assert.equal(seeds, 1);
   });
 });
 

@@ -27,9 +27,7 @@ describe("the effect in a command's plan", () => {
   const ok = (line: string, by = admin) => by.ok(line, { cwd: undefined });
 
   before(async () => {
-    node = await startDevNode({
-      settings: { limits: { requestsPerSecond: { batchChange: 1_000 } } },
-    });
+    node = await startDevNode();
   });
   after(() => node[Symbol.asyncDispose]());
   beforeEach(async () => {

@@ -18,9 +18,7 @@ describe("a command for an environment", () => {
   let admin: Workspace;
 
   before(async () => {
-    node = await startDevNode({
-      settings: { limits: { requestsPerSecond: { batchChange: 1_000 } } },
-    });
+    node = await startDevNode();
   });
   after(() => node[Symbol.asyncDispose]());
   beforeEach(async () => {

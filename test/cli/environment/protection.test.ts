@@ -14,9 +14,7 @@ describe("a command that writes", () => {
   let admin: Workspace;
 
   before(async () => {
-    node = await startDevNode({
-      settings: { limits: { requestsPerSecond: { batchChange: 1_000 } } },
-    });
+    node = await startDevNode();
   });
   after(() => node[Symbol.asyncDispose]());
   beforeEach(async () => {

@@ -30,7 +30,9 @@ describe("holdfast token", () => {
   beforeEach(async () => {
     admin = new Workspace(node);
     lead = await admin.as("lead", "own APP/");
-    await lead.ok("setup APP");
+    // Without a file of overrides, the command needs no Git, and so no process of its own.
+    lead.write("holdfast.yaml", "version: 3\napplication: APP\n");
+    await lead.typed("setup APP");
     await lead.typed("set -e prod PORT=3000");
   });
 

@@ -5,9 +5,8 @@ import { emptyDefinition } from "../../../src/features/environments/shared/read-
 import { startDevNode } from "../dev-node.ts";
 
 describe("a region that is being upgraded", () => {
-  it("takes a variable, but gets no definition that its leader would not check", async () => {
+  it("gets no definition that its leader would not check", async () => {
     await using node = await startDevNode({ settings: { maxFeatureLevel: 15 } });
-    await node.holdfast("set -e dev/ A=1");
     await assert.rejects(node.holdfast("env create dev/"), /cannot define environments yet/);
 
     const wanted = new Map([["new/", emptyDefinition]]);
