@@ -231,11 +231,15 @@ class CopySearch {
     const folder = folderOf(name);
     // A login with a fixed user or another address has only a reference to the password.
     if (listReferredFolders(text).includes(this.#rotatedFolder)) this.#foldersToResolve.add(folder);
+    // A value may have thousands of fields, so it is parsed once.
+    let fields: ReadonlyMap<string, string> | undefined;
+    const wholeValueOf = (field: string | undefined): string =>
+      field === undefined ? text : fieldOrEmpty((fields ??= jsonFields(text)), field);
     for (const { value, field } of listComparedParts(opened)) {
       const isCurrent = current.includes(value);
       if (!isCurrent && !previous.includes(value)) continue;
       if (isOriginal(this.#rotated.secret, name, field)) continue;
-      if (isHarmless(name, field, text, value)) continue;
+      if (isHarmless(field ?? name, wholeValueOf(field), value)) continue;
       const rest = text.replace(value, "");
       const location = nameOf({ secretId: name, key: field });
       this.#occurrences.set(location, {
@@ -327,12 +331,6 @@ function isOriginal(rotated: SecretRecord, name: string, field: string | undefin
 }
 
 /** The name excuses only a value that is the password itself. A URL in SHOP_DB is a copy. */
-function isHarmless(
-  name: string,
-  field: string | undefined,
-  text: string,
-  password: string,
-): boolean {
-  const value = field === undefined ? text : fieldOrEmpty(jsonFields(text), field);
-  return harmlessName.test(field ?? name) && isSameSecret(utf8(value.trim()), utf8(password));
+function isHarmless(name: string, value: string, password: string): boolean {
+  return harmlessName.test(name) && isSameSecret(utf8(value.trim()), utf8(password));
 }
