@@ -59,6 +59,43 @@ describe("a grant on a folder", () => {
   });
 });
 
+describe("a policy with a condition on the encryption context", () => {
+  beforeEach(open);
+
+  it("judges each side of a ReEncrypt by that side's context", async () => {
+    const allowFor = (Action: string, app: string) => ({
+      Effect: "Allow",
+      Action,
+      Resource: "*",
+      Condition: { StringEquals: { "kms:EncryptionContext:app": app } },
+    });
+    const mover = await regions.user(
+      "mover",
+      allowFor("kms:ReEncryptFrom", "shop"),
+      allowFor("kms:ReEncryptTo", "archive"),
+    );
+    const destinationKeyId = await regions.createKey();
+    const move = async (from: string, to: string) => {
+      const sourceEncryptionContext = new Map([["app", from]]);
+      const { ciphertextBlob = assert.fail() } = await america.call("Encrypt", {
+        keyId,
+        plaintext: Buffer.from("data"),
+        encryptionContext: sourceEncryptionContext,
+      });
+      const destination = {
+        destinationKeyId,
+        destinationEncryptionContext: new Map([["app", to]]),
+      };
+      const request = { ciphertextBlob, sourceEncryptionContext, ...destination };
+      return outcomeOf(america.call("ReEncrypt", request, mover));
+    };
+
+    assert.equal(await move("shop", "archive"), "ok");
+    assert.equal(await move("shop", "shop"), "access_denied");
+    assert.equal(await move("archive", "archive"), "access_denied");
+  });
+});
+
 describe("an administrator who may not read values", () => {
   let administrator: Principal;
   beforeEach(async () => {
