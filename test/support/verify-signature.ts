@@ -14,6 +14,6 @@ export function verifySignature(
   verification: Verification,
 ): Principal {
   const principal = proveSigner(claim, body, verification.credentials);
-  admitSigned(claim, body, verification);
+  admitSigned(claim, verification.now);
   return principal;
 }

@@ -2,8 +2,8 @@
 //
 //   open            request ID and origin
 //   authenticate    sealed check → credential → on failure: login throttling, audit, metrics
-//   call | stream   audit availability → rate limit → validation → forwarding or handler → audit →
-//                   metrics
+//   call | stream   replay of a signed write → audit availability → rate limit → validation →
+//                   forwarding or handler → audit → metrics
 //
 // The audit record of a GetSecretValue may be written while its handler waits for a quorum.
 //
@@ -43,6 +43,7 @@ import {
   forgetSigned,
   proveSigner,
   readSignatureClaim,
+  rejectReplay,
   type RequestHeaders,
   type SignatureClaim,
 } from "./auth/sigv4.ts";
@@ -242,7 +243,7 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
       return this.#throttle(error, { accessKeyId: claim.authorization.accessKeyId });
     }
     try {
-      admitSigned(claim, body, { credentials, now: clock.now() });
+      admitSigned(claim, clock.now());
     } catch (error) {
       // Not throttled: the caller holds the key.
       throw this.#reject(error);
@@ -284,6 +285,18 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
     );
   }
 
+  #rejectReplay(operation: PublicOperationName, draft: object): void {
+    if (this.#claim === undefined) return;
+    const { authenticator, clock } = this.#deps;
+    const verification = { credentials: authenticator.credentials, now: clock.now() };
+    try {
+      rejectReplay(this.#claim, { operation, draft }, verification);
+    } catch (error) {
+      wipeBinary(draft);
+      throw this.#reject(error);
+    }
+  }
+
   /** Anyone can get a token from a public issuer, so a denial is throttled as a failed login. */
   async #exchange(caller: Caller, draft: object): Promise<object> {
     assert(this.#operation === webIdentityOperation, "a web identity calls only its own operation");
@@ -300,6 +313,8 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
 
   async #run(operation: PublicOperationName, caller: Caller, draft: object): Promise<object> {
     const { audit, handlers, metrics, clock } = this.#deps;
+    // This comes before the `try`, whose failure would release the signature of the original.
+    this.#rejectReplay(operation, draft);
     this.#startMs = clock.monotonicMs();
     try {
       const record = audit.begin(operation, caller, draft);

@@ -7,11 +7,9 @@
 // some SDKs (JavaScript v2, .NET, PHP) reuse the previous signature for a retry.
 import type { Principal } from "../../access/principal.ts";
 import { RefusedError, refuseCall } from "../../../contract/errors/errors.ts";
-import { textOf } from "../../../base/bytes.ts";
 import type { EpochMs } from "../../../base/ids.ts";
 import { isSameSecret } from "../../../base/same-secret.ts";
-import { decodeRequest } from "../../../contract/codec.ts";
-import { operationKind, operations, secretOperationNames } from "../../../contract/operations.ts";
+import { operations, type CallName } from "../../../contract/operations.ts";
 import type { CredentialStore } from "./credentials.ts";
 import {
   canonicalRequest,
@@ -108,54 +106,46 @@ export function proveSigner(
 }
 
 /**
- * Checks the signing time and replay protection. Call it after `proveSigner`, so that only an
- * authenticated caller learns the server's time from the error.
- *
- * Throws `invalid_signature`, `unrecognized_client`, or `signature_replayed` for a late replay of a
- * write without a client request token.
+ * Checks the signing time. Call it after `proveSigner`, so that only an authenticated caller learns
+ * the server's time from the error. Throws `invalid_signature` or `unrecognized_client`.
  */
-export function admitSigned(
-  claim: SignatureClaim,
-  body: Uint8Array,
-  { credentials, now }: Verification,
-): void {
+export function admitSigned(claim: SignatureClaim, now: EpochMs): void {
   const { headers, signedAt } = claim;
   const skew = skewReason(signedAt, now);
   if (skew !== undefined) throw invalid(skew);
   // Long-term keys have no session token.
   const isLasting = !claim.authorization.accessKeyId.startsWith("ASIA");
   if (isLasting && headers.has("x-amz-security-token")) throw refuseCall("unrecognized_client", {});
-  if (isUnguarded(claim, body)) requireUnused(claim, { credentials, now });
+}
+
+/** The operation that a signed request was decoded to. */
+interface SignedCall {
+  readonly operation: CallName;
+  readonly draft: object;
 }
 
 /**
- * The writes that have no client request token. Replaying one could redo a change that another
- * caller has since reverted.
+ * Throws `signature_replayed` for a late copy of a write that no client request token deduplicates.
+ * Such a copy could redo a change that another caller has since reverted.
+ *
+ * The signature of a read is never stored. The table of signatures is bounded, so the many calls
+ * of an application that decrypts would otherwise evict the signatures of the writes.
  */
-const unguarded: ReadonlySet<string> = new Set(
-  secretOperationNames
-    .filter((name) => operationKind(name) === "write")
-    .filter((name) => !("clientRequestToken" in operations[name].input))
-    .map((name) => `secretsmanager.${name}`),
-);
-
-function isUnguarded({ headers, scope }: SignatureClaim, body: Uint8Array): boolean {
-  if (scope.service === "iam") {
-    return !/^(?:Get|List)/.test(new URLSearchParams(textOf(body)).get("Action") ?? "");
-  }
-  const target = headers.get("x-amz-target") ?? "";
-  if (scope.service === "kms") return !/^TrentService\.(?:Describe|Get|List)/.test(target);
-  if (target !== "secretsmanager.UpdateSecret") return unguarded.has(target);
-  // With a value, the token is the version ID and deduplicates the call. Otherwise it is ignored.
-  const { secretString, secretBinary } = decodeRequest("UpdateSecret", body);
-  secretBinary?.fill(0);
-  return secretString === undefined && secretBinary === undefined;
-}
-
-function requireUnused(claim: SignatureClaim, { credentials, now }: Verification): void {
-  const { usedSignatures } = credentials;
+export function rejectReplay(
+  claim: SignatureClaim,
+  call: SignedCall,
+  { credentials: { usedSignatures }, now }: Verification,
+): void {
+  if (operations[call.operation].kind !== "write" || isDeduplicated(call)) return;
   if (usedSignatures.use(signatureName(claim), validUntil(claim.signedAt), now)) return;
   throw refuseCall("signature_replayed", {});
+}
+
+function isDeduplicated({ operation, draft }: SignedCall): boolean {
+  const { retry } = operations[operation];
+  if (retry !== "token_with_value") return retry === "token";
+  const { secretString, secretBinary }: { secretString?: unknown; secretBinary?: unknown } = draft;
+  return secretString !== undefined || secretBinary !== undefined;
 }
 
 /** Call when an admitted request changed nothing, so that its signature may be used again. */

@@ -14,9 +14,20 @@ import {
   administratorCredentials,
   type CredentialStore,
 } from "../../../../src/core/api/auth/credentials.ts";
-import { readSignatureClaim, readHeaders } from "../../../../src/core/api/auth/sigv4.ts";
+import {
+  readSignatureClaim,
+  readHeaders,
+  rejectReplay,
+} from "../../../../src/core/api/auth/sigv4.ts";
+import { secretsManagerProtocol } from "../../../../src/core/transport/https/aws-json.ts";
+import { iamProtocol } from "../../../../src/core/transport/https/iam.ts";
+import { kmsProtocol } from "../../../../src/core/transport/https/kms.ts";
 import { verifySignature } from "../../../support/verify-signature.ts";
-import { secretOperationNames } from "../../../../src/contract/operations.ts";
+import {
+  callNames,
+  operations,
+  secretOperationNames,
+} from "../../../../src/contract/operations.ts";
 import {
   accessKeyId,
   administrator,
@@ -98,15 +109,12 @@ describe("the same signature, twice on one node", () => {
   }
 
   it("is refused for a late copy of an IAM write, and taken for a read", async () => {
-    // IAM accepts this scope in every region.
     const verifyIam = async (Action: string, at: number) => {
-      const request = await signedRequest({
-        service: "iam",
-        target: "left out",
-        body: `Action=${Action}`,
-      });
-      const claim = readSignatureClaim(readHeaders(rawHeaders(request)), "eu-west-1", "iam");
-      return verifySignature(claim, request.body, { credentials, now: epochMs(at) });
+      const policy = Action === "GetRole" ? "" : "&PolicyArn=arn:aws:iam::000000000000:policy/app";
+      const body = `Action=${Action}&Version=2010-05-08&RoleName=app${policy}`;
+      const request = await signedRequest({ service: "iam", target: "left out", body });
+      // IAM accepts this scope in every region.
+      return verify(request, at, iamProtocol, "eu-west-1");
     };
     await verifyIam("AttachRolePolicy", now);
     await verifyIam("GetRole", now);
@@ -116,17 +124,26 @@ describe("the same signature, twice on one node", () => {
   });
 
   it("is refused for a late copy of a KMS write, and taken for a read", async () => {
-    const verifyKms = async (action: string, at: number) => {
-      const headers = { "x-amz-target": `TrentService.${action}` };
-      const request = await signedRequest({ service: "kms", headers });
-      const claim = readSignatureClaim(readHeaders(rawHeaders(request)), region, "kms");
-      return verifySignature(claim, request.body, { credentials, now: epochMs(at) });
-    };
     await verifyKms("EnableKey", now);
     await verifyKms("DescribeKey", now);
 
     await assert.rejects(verifyKms("EnableKey", now + 5_001), /received before/);
     assert.deepEqual(await verifyKms("DescribeKey", now + 5_001), administrator);
+  });
+
+  it("is stored for exactly those calls of KMS that are writes", async () => {
+    const served = callNames.filter((name) =>
+      kmsProtocol.operationOf({ "x-amz-target": `TrentService.${name}` }),
+    );
+    assert.ok(served.includes("Decrypt") && served.includes("DisableKey"));
+
+    for (const name of served) {
+      const before = credentials.usedSignatures.size;
+      await verifyKms(name, now);
+
+      const isStored = credentials.usedSignatures.size > before;
+      assert.equal(isStored, operations[name].kind === "write", name);
+    }
   });
 
   it("is known to be one or the other for every operation", () => {
@@ -216,9 +233,19 @@ function refusing<Code extends RefusalCode>(
   return () => Promise.reject(refuseCall(code, facts));
 }
 
-function verify(request: RawRequest, at: number) {
-  const claim = readSignatureClaim(readHeaders(rawHeaders(request)), region);
-  return verifySignature(claim, request.body, { credentials, now: epochMs(at) });
+function verify(request: RawRequest, at: number, protocol = secretsManagerProtocol, own = region) {
+  const headers = readHeaders(rawHeaders(request));
+  const claim = readSignatureClaim(headers, own, protocol.service);
+  const verification = { credentials, now: epochMs(at) };
+  const principal = verifySignature(claim, request.body, verification);
+  const decode = protocol.decoderFor(Object.fromEntries(headers.values));
+  rejectReplay(claim, decode(request.body), verification);
+  return principal;
+}
+
+async function verifyKms(action: string, at: number) {
+  const headers = { "x-amz-target": `TrentService.${action}` };
+  return verify(await signedRequest({ service: "kms", headers }), at, kmsProtocol);
 }
 
 function refusedFor(reason: RegExp): (error: unknown) => boolean {
