@@ -285,7 +285,7 @@ groups:
         for: 1d
         labels: { severity: warning }
         annotations:
-          summary: "A key that applications use is to be deleted, lacks a backup, or is not rotated."
+          summary: "A key that is in use is to be deleted, lacks a backup, or is not rotated."
           runbook: "`holdfast doctor` names the key, and says what to do."
       - alert: HoldfastStillExposed
         expr: holdfast_health_findings{check="exposure"} > 0

@@ -16,6 +16,12 @@ export const proposalSightings: readonly string[] = ["CreateProposal", "GetPropo
 
 /** The operations that open an application's ciphertext. Their target is the ID of its key. */
 export const decryptions: readonly string[] = ["Decrypt", "ReEncrypt"];
+/**
+ * The caller of these operations knows a plaintext too, which it has supplied or received as a data
+ * key. The key is the activity's `id`, and there is no target: the command of 0.8.0 would report a
+ * target of an operation that it does not expect as a change of access.
+ */
+export const encryptions: readonly string[] = ["Encrypt", "GenerateDataKey"];
 
 /** Equal for the rows that differ only in their count and time. */
 export function activityKey(activity: Activity): string {

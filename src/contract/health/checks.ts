@@ -299,13 +299,13 @@ const leader = {
   keys: {
     title: "Keys",
     finds:
-      "A key that applications use, and that is to be deleted, is in no backup, or whose rotation waits",
+      "A key that is in use and is to be deleted, or a key of applications that is in no backup or whose rotation waits",
     needs: "ListKeys",
     alert: {
       name: "HoldfastKeyAtRisk",
       severity: "warning",
       after: "1d",
-      summary: "A key that applications use is to be deleted, lacks a backup, or is not rotated.",
+      summary: "A key that is in use is to be deleted, lacks a backup, or is not rotated.",
       runbook: `\`${commandLine("doctor")}\` names the key, and says what to do.`,
     },
   },

@@ -3,6 +3,7 @@ import { secretNameIn } from "../../base/arn.ts";
 import {
   activityKey,
   decryptions,
+  encryptions,
   valueReads,
   valueWrites,
   type Activity,
@@ -149,7 +150,7 @@ const views: Readonly<Record<ActivityFilter["view"], View>> = {
     proposalIn(event) ??
     readIn(event) ??
     writeIn(event) ??
-    decryptionIn(event) ??
+    plaintextUseIn(event) ??
     creationIn(event) ??
     accessChangeIn(event) ??
     {},
@@ -201,14 +202,16 @@ function secretIn({ resources, requestParameters }: AuditEvent): string | undefi
   return named && secretNameIn(named);
 }
 
-/** Returns the ARNs of the keys that a call has used for the caller's own data. */
+/** Returns the ARNs of the keys that a call is about. For ReEncrypt, the source comes first. */
 function keysIn({ resources = [] }: AuditEvent): readonly string[] {
   return resources.flatMap(({ type, ARN }) => (type === "AWS::KMS::Key" ? ARN : []));
 }
 
-function decryptionIn(event: AuditEvent): ReturnType<View> {
-  if (!decryptions.includes(event.eventName) || event.errorCode !== undefined) return undefined;
-  return { target: keysIn(event)[0]?.replace(/^.*\//, "") };
+function plaintextUseIn(event: AuditEvent): ReturnType<View> {
+  if (event.errorCode !== undefined) return undefined;
+  const keyId = keysIn(event)[0]?.replace(/^.*\//, "");
+  if (decryptions.includes(event.eventName)) return { target: keyId };
+  return encryptions.includes(event.eventName) ? { id: keyId } : undefined;
 }
 
 function creationIn(event: AuditEvent): ReturnType<View> {

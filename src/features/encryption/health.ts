@@ -9,28 +9,26 @@ import type { ServiceDeps } from "../../core/services/deps.ts";
 import type { Checks } from "../../core/services/extensions.ts";
 import type { BackupStatus } from "../../generated/public-contract.ts";
 import { isBackedUp } from "./backups.ts";
+import { warnOfDeletions } from "./deletion-warnings.ts";
 import { listUsedKeys, type UsedKey } from "./used-keys.ts";
 import { waitingVersions } from "./versions.ts";
 
 export function keyChecks(backup: () => BackupStatus | undefined): Checks<"keys"> {
-  return async ({ deps }) => {
+  return async (evidence) => {
+    const { deps } = evidence;
     const used = await listUsedKeys(deps);
     const problems = [
-      ...used.map(warnOfDeletion),
+      ...(await warnOfDeletions(evidence)),
       warnOfBackups(used, backup()),
       ...used.map((each) => warnOfWaitingVersion(each, deps.clock.now())),
     ];
-    return { keys: [problems, "No key that applications use lacks a backup or is to be deleted."] };
+    return {
+      keys: [
+        problems,
+        "No key that is in use is to be deleted, and none that applications use lacks a backup.",
+      ],
+    };
   };
-}
-
-function warnOfDeletion({ key, name }: UsedKey): Problem | undefined {
-  if (key.deletion === undefined) return undefined;
-  const day = new Date(key.deletion.scheduledFor).toISOString().slice(0, 10);
-  return warningOf(
-    `${name} will be destroyed on ${day}, and the data that applications have encrypted with it will be unreadable.`,
-    `To keep the key, run ${quotedCommand("key restore", name)}.`,
-  );
 }
 
 /** An automatic rotation waits for the next backup, and most regions take one each day. */

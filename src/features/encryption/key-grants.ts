@@ -96,20 +96,21 @@ function removeKeyGrants(records: PlannedRecords, holder: string, keyId: string)
 function mayCall(
   { deps }: OperationCall,
   holder: string,
-  operation: "Encrypt" | "Decrypt",
+  operation: "Encrypt" | "Decrypt" | "ReEncrypt",
   keyId: string,
 ): boolean | undefined {
   const callers = callersNamed(deps, holder);
   if (callers.length === 0) return undefined;
   return callers.some((principal) =>
     predict(deps, principal, (call) =>
-      required(encryptionRequirements, call, operation, { keyId }),
+      required(encryptionRequirements, call, operation, { keyId, sourceKeyId: keyId }),
     ),
   );
 }
 
 function warnIfStillDecrypts(call: OperationCall, holder: string, keyId: string): string[] {
-  if (mayCall(call, holder, "Decrypt", keyId) !== true) return [];
+  const ways = ["Decrypt", "ReEncrypt"] as const;
+  if (!ways.some((operation) => mayCall(call, holder, operation, keyId))) return [];
   const command = quotedCommand("access who-can", keyId, { action: "kms:Decrypt" });
   return [
     `${holder} can still decrypt, through a policy or a group. To see which, run ${command}.`,

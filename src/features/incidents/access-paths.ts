@@ -28,6 +28,8 @@ export interface WantedCall {
   readonly request: object;
   /** Set if the call reads an environment. */
   readonly environment?: (Needs & { readonly name: string }) | undefined;
+  /** Another call that gives the same access, if the caller also meets `condition`. */
+  readonly detour?: (WantedCall & { readonly condition: string }) | undefined;
 }
 
 function readsIn(folder: string, { resource }: Step): boolean {
@@ -75,8 +77,7 @@ export class AccessPaths {
 
   async of(principal: Principal): Promise<readonly AccessPath[]> {
     const isToken = principal.kind === "web_identity";
-    const direct = isToken ? undefined : await this.direct(principal);
-    const paths = direct === undefined ? [] : [direct];
+    const paths = isToken ? [] : await this.#withoutRoles(principal);
     const operation = isToken ? "AssumeRoleWithWebIdentity" : "AssumeRole";
     for (const [role, rest] of this.#roles) {
       const request = { role, sessionName: "session" };
@@ -92,6 +93,18 @@ export class AccessPaths {
     const named = name === "-" ? [] : [`if the session is named ${name}`];
     const paths = await this.of(session);
     return paths.map((path) => ({ ...path, conditions: [...path.conditions, ...named] }));
+  }
+
+  /** The detour is listed only if the wanted call is denied, or depends on more conditions. */
+  async #withoutRoles(principal: Principal): Promise<AccessPath[]> {
+    const direct = await this.direct(principal);
+    const paths = direct === undefined ? [] : [direct];
+    const { detour } = this.#wanted;
+    if (detour === undefined || direct?.conditions.length === 0) return paths;
+    const other = await this.#predict(principal, detour);
+    const isImplied = direct?.conditions.every((each) => other?.conditions.includes(each));
+    if (other === undefined || isImplied === true) return paths;
+    return [...paths, { ...other, conditions: [...other.conditions, detour.condition] }];
   }
 
   async #extend(paths: Map<string, AccessPath>, session: Principal): Promise<void> {

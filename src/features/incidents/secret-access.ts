@@ -114,7 +114,19 @@ function keyQuestionOf(
   const { action } = operations[operation];
   const { request } = simulatedRequest(deps, operation, { action, resource: id });
   const arn = keyArn(deps.identity, id);
-  return { name: aliases[0] ?? id, arn, action, wanted: { operation, request }, keyPolicy: policy };
+  const wanted = {
+    operation,
+    request,
+    detour: operation === "Decrypt" ? reEncrypting(id) : undefined,
+  };
+  return { name: aliases[0] ?? id, arn, action, wanted, keyPolicy: policy };
+}
+
+/** A caller who may move a ciphertext to another key can decrypt it there. */
+function reEncrypting(sourceKeyId: string): WantedCall["detour"] {
+  const condition =
+    "if they use kms:ReEncryptFrom to move the data to a key that they can decrypt with";
+  return { operation: "ReEncrypt", request: { sourceKeyId }, condition };
 }
 
 /** For an environment, `secret` is its definition. */

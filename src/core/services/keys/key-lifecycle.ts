@@ -1,22 +1,19 @@
 // Enabling, disabling and deleting keys. Each change holds on every node for all requests that
 // start after its response.
-import { inRegion, type RegionIdentity } from "../../../base/arn.ts";
+import { inRegion } from "../../../base/arn.ts";
 import { epochMs } from "../../../base/ids.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { pendingWindowDays } from "../../../contract/limits.ts";
 import type { Key } from "../../../generated/record-types.ts";
-import { keyArn, aliasArn } from "../../keys/key-name.ts";
+import { keyArn } from "../../keys/key-name.ts";
 import { doomed, moved, nextStateCount } from "../../keys/key-states.ts";
 import { supports } from "../../machine/feature-level.ts";
-import type { QueryView } from "../../machine/state-view.ts";
-import { keyIdOf } from "../../secrets/data-keys.ts";
 import { copyRegions, isLinkedByRule } from "../../secrets/placement.ts";
-import type { SecretRecord } from "../../secrets/secret.ts";
 import { decidingRegion } from "../regions/identity-home.ts";
 import { accepted, changeKey, requireChangeable, requireOwn, needKey } from "./change-key.ts";
 import type { KeyPlan } from "../extensions.ts";
 import { keySearch } from "./find-key.ts";
-import { orphansUnder } from "./key-material-of.ts";
+import { findDependents } from "./key-dependents.ts";
 import { putRevocation, revocationCount } from "../regions/revocation-records.ts";
 import type { Handler } from "../operation-call.ts";
 import type { ServiceDeps } from "../deps.ts";
@@ -93,7 +90,8 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
   const found = needKey(search, keyId);
   requireChangeable(found, "schedule_deletion");
   const slices = new WorkSlices(deps.clock, caller.deadlineMs);
-  const names = await secretsUnder(deps, found, { slices, most: maxCounted });
+  const dependents = await findDependents(deps, found, { slices, most: maxCounted });
+  const names = dependents.secrets.map(({ name }) => name);
   const secrets = names.filter(nameVisibleTo(call)).slice(0, maxNamed);
   const replicas = secrets.flatMap((name) => ruleReplicasOf(deps, name));
   const [applicationKeys] = deps.extensions.applicationKeys;
@@ -103,7 +101,7 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
       secrets,
       unnamed,
       ...(replicas.length > 0 && { replicas }),
-      ...(applicationKeys?.describe(found.id).lastUsedDate !== undefined && { hasData: true }),
+      ...(dependents.hasData && { hasData: true }),
     });
   }
   const checkAgain = force ? undefined : await applicationKeys?.requireUnused(found.id);
@@ -138,75 +136,4 @@ function ruleReplicasOf({ group, identity }: ServiceDeps, name: string): readonl
   return copyRegions(secret)
     .filter(({ region }) => region !== identity.region && isLinkedByRule(secret, region))
     .map(({ region }) => inRegion(secret.arn, region));
-}
-
-const pageSize = 200;
-
-/**
- * The names of the first `most` secrets that would be lost with a key: it is their chosen key, or
- * encrypts a labelled version or an orphan. Unlabelled versions may be pruned at any time and do
- * not count. Throws `timed_out` if there is no index and the scan passes the deadline.
- */
-async function secretsUnder(
-  { group, identity }: Pick<ServiceDeps, "group" | "identity">,
-  key: Key,
-  { slices, most }: { readonly slices: WorkSlices; readonly most: number },
-): Promise<readonly string[]> {
-  const { view } = group;
-  const names = new Set<string>();
-  const choices = waysToChoose(identity, key);
-  const pages = view.isIndexComplete() ? indexedUnder(view, choices) : allSecrets(view);
-  for await (const page of pages) {
-    for (const { name } of page) {
-      const secret = view.secret(name, "once");
-      if (secret !== undefined && isUnder(secret, key.id, choices)) names.add(name);
-      if (names.size >= most) return [...names];
-      if (slices.isOver()) await slices.rest();
-    }
-  }
-  for await (const { name } of orphansUnder(view, key)) {
-    names.add(name);
-    if (names.size >= most) break;
-  }
-  return [...names];
-}
-
-/** Every `KmsKeyId` string that refers to the key. */
-function waysToChoose(identity: RegionIdentity, { id, aliases }: Key): readonly string[] {
-  return [
-    id,
-    keyArn(identity, id),
-    ...aliases.flatMap((alias) => [alias, aliasArn(identity, alias)]),
-  ];
-}
-
-function isUnder(secret: SecretRecord, keyId: string, choices: readonly string[]): boolean {
-  const { kmsKeyId, labels, versions } = secret;
-  if (kmsKeyId !== undefined && choices.includes(kmsKeyId)) return true;
-  return [...new Set(labels.values())].some((versionId) => {
-    const version = versions.get(versionId);
-    return version !== undefined && keyIdOf(version.keyRef) === keyId;
-  });
-}
-
-type Page = readonly { readonly name: string }[];
-
-async function* indexedUnder(view: QueryView, choices: readonly string[]): AsyncGenerator<Page> {
-  for (const prefix of choices) {
-    const range = { index: "key", prefix, direction: "ascending", limit: pageSize } as const;
-    let page = await view.indexed({ ...range, after: undefined });
-    while (page.length > 0) {
-      yield page;
-      page = await view.indexed({ ...range, after: page.at(-1) });
-    }
-  }
-}
-
-async function* allSecrets(view: QueryView): AsyncGenerator<Page> {
-  const range = { direction: "ascending", limit: pageSize } as const;
-  let page = await view.namesByOrder({ ...range, after: undefined });
-  while (page.length > 0) {
-    yield page;
-    page = await view.namesByOrder({ ...range, after: page.at(-1)?.order });
-  }
 }

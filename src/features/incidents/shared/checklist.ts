@@ -163,7 +163,10 @@ function urgencyRank({ state, logins = [] }: KnownItem): number {
 }
 
 /** Stands in for `Map.groupBy`, which Node.js 20 lacks. */
-function groupBy<Item>(items: readonly Item[], toKey: (item: Item) => string): Map<string, Item[]> {
+export function groupBy<Item>(
+  items: readonly Item[],
+  toKey: (item: Item) => string,
+): Map<string, Item[]> {
   const groups = new Map<string, Item[]>();
   for (const item of items) {
     const key = toKey(item);

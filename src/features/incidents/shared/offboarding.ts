@@ -55,7 +55,7 @@ import {
 } from "./leaver-tables.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 import { formatCount } from "../../environments/shared/effect-findings.ts";
-import { listDecryptedKeys } from "./decrypted-keys.ts";
+import { listKnownKeys } from "./known-keys.ts";
 
 export interface OffboardOptions {
   readonly dryRun?: boolean | undefined;
@@ -87,7 +87,7 @@ export async function offboard(
   const leftBehind = withoutRepeatedGrants([...found.remaining.values(), ...created]);
   const judged = await judgeKnownValues(inquiry, known, summarizeLeases(found), sessions);
   const seenItems = options.includePlain ? judged.map(openSetting) : judged;
-  const keys = await listDecryptedKeys(inquiry, activities);
+  const keys = await listKnownKeys(inquiry, activities);
   const rows = buildRows([...seenItems, ...keys, ...leftBehind.map(toCreatedItem)], acceptance);
   reportGoneVersions(inquiry, known, acceptance);
   reportLeftSessions(inquiry, seenItems, acceptance);

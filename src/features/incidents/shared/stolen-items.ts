@@ -23,7 +23,7 @@ import {
 } from "./checklist.ts";
 import { isoTime } from "./coverage.ts";
 import { nearestRegion } from "./inquiry.ts";
-import { keysGroup } from "./decrypted-keys.ts";
+import { keysGroup } from "./known-keys.ts";
 
 type Judgement = Omit<KnownItem, "name"> & { readonly isReplica?: boolean | undefined };
 
