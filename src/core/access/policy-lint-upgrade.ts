@@ -250,6 +250,7 @@ const newKeys = [
   "iam:ResourceTag",
   "kms:RequestAlias",
   "kms:KeySpec",
+  "kms:CustomerMasterKeySpec",
   "kms:KeyUsage",
   "kms:KeyOrigin",
   "kms:MultiRegion",

@@ -181,14 +181,29 @@ function* lintKeyUse(statement: PolicyStatement, context: Context): Generator<Fo
       `kms:Decrypt also decrypts the data of applications; ${directDecryptFix}`,
     ];
   }
-  for (const { key, quantifier } of statement.effect === "allow" ? statement.conditions : []) {
-    if (quantifier !== "for_all_values" || !/^kms:EncryptionContext:/i.test(key)) continue;
-    const why = "is true for a request without that pair";
-    yield [
-      "PermissiveCondition",
-      `ForAllValues on ${displayText(key)} ${why}; remove ForAllValues`,
-    ];
+  for (const key of findPermissiveKeys(statement)) {
+    yield ["PermissiveCondition", describePermissiveKey(key)];
   }
+}
+
+/**
+ * Returns each `kms:EncryptionContext:NAME` that an Allow tests only with `ForAllValues`. Such a
+ * condition looks like a restriction, but any caller meets it by leaving the pair out.
+ */
+export function findPermissiveKeys({ effect, conditions }: PolicyStatement): readonly string[] {
+  if (effect !== "allow") return [];
+  const isOnlyForAll = (key: string): boolean =>
+    conditions.every(
+      (each) =>
+        each.key.toLowerCase() !== key.toLowerCase() || each.quantifier === "for_all_values",
+    );
+  const keys = new Set(conditions.map(({ key }) => key));
+  return [...keys].filter((key) => /^kms:EncryptionContext:/i.test(key) && isOnlyForAll(key));
+}
+
+export function describePermissiveKey(key: string): string {
+  const why = "is true for a request without that pair";
+  return `ForAllValues on ${displayText(key)} ${why}; remove ForAllValues`;
 }
 
 /** A wildcard such as `kms:*` shows no intent, and neither does a policy that reads no secret. */

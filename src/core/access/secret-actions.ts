@@ -148,6 +148,8 @@ export function encryptionContextOf({
 /** The condition keys of AWS KMS. Most have a value only when a key encrypts or decrypts. */
 export const kmsReaders: Readonly<Record<string, KeyReader>> = {
   "kms:CallerAccount": ({ caller }) => caller.account,
+  // AWS has deprecated this name of kms:KeySpec, but still supplies it.
+  "kms:CustomerMasterKeySpec": () => "SYMMETRIC_DEFAULT",
   "kms:EncryptionContextKeys": ({ request }) => {
     const names = [...encryptionContextOf(request).keys()];
     return names.length === 0 ? undefined : names;

@@ -1,10 +1,10 @@
 // Encryption through the KMS API and the command line, and what the audit log keeps of it.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { KMS } from "@aws-sdk/client-kms";
+import type { KMS } from "@aws-sdk/client-kms";
 import { after, before, describe, it } from "mocha";
 import { startDevNode, type DevNode } from "../../cli/dev-node.ts";
 import { runHoldfast } from "../../cli/run-holdfast.ts";
+import { connectToKms } from "./kms-client.ts";
 
 const KeyId = "alias/app";
 const Plaintext = Buffer.from("the canary of this test");
@@ -24,19 +24,7 @@ async function tokenOf(name: string): Promise<string> {
 
 async function open(): Promise<void> {
   node = await startDevNode();
-  const variable = (name: string): string => node.environment[name] ?? assert.fail(name);
-  kms = new KMS({
-    endpoint: variable("AWS_ENDPOINT_URL_KMS"),
-    region: "us-east-1",
-    maxAttempts: 1,
-    credentials: {
-      accessKeyId: variable("AWS_ACCESS_KEY_ID"),
-      secretAccessKey: variable("AWS_SECRET_ACCESS_KEY"),
-    },
-    requestHandler: {
-      httpsAgent: { ca: readFileSync(variable("AWS_CA_BUNDLE")), keepAlive: false },
-    },
-  });
+  kms = connectToKms(node);
   await node.holdfast(`key create --alias ${KeyId}`);
 }
 

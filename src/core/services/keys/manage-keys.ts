@@ -3,6 +3,7 @@ import { changeNoted } from "../regions/access-changes.ts";
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { decide, type AttachedPolicy } from "../../access/decide.ts";
 import { malformedFindings } from "../../access/policy-findings.ts";
+import { describePermissiveKey, findPermissiveKeys } from "../../access/policy-lint.ts";
 import { parseResourcePolicy } from "../../access/policy-parse.ts";
 import { assert } from "../../../base/assert.ts";
 import { epochMs } from "../../../base/ids.ts";
@@ -127,7 +128,7 @@ export const getKeyPolicy: Handler<"GetKeyPolicy"> = async (call, { keyId }) => 
 export const putKeyPolicy: Handler<"PutKeyPolicy"> = async (call, { keyId, policy }) => {
   await changeKey(call, { action: "PutKeyPolicy", keyId }, ({ key, records }) => {
     requireChangeable(key, "change");
-    requireWellFormed(policy);
+    requireWellFormed(policy, key.policy);
     const policyPrincipals = principalsNamedIn(records, policy, "resource");
     const changed = { ...key, policy, policyPrincipals };
     requireRepairable(call, changed);
@@ -141,11 +142,23 @@ export const putKeyPolicy: Handler<"PutKeyPolicy"> = async (call, { keyId, polic
   return {};
 };
 
-function requireWellFormed(policy: string): void {
+/**
+ * Like AWS, this rejects a condition that only appears to restrict the encryption context. A key
+ * whose `stored` policy has that condition may keep it, so that the rest can still be changed.
+ */
+function requireWellFormed(policy: string, stored?: string): void {
   const parsing = parseResourcePolicy(policy);
-  if (parsing.ok) return;
-  const problems = malformedFindings(parsing).map(({ sentence }) => sentence);
-  throw refuseCall("policy_malformed", { problems });
+  if (!parsing.ok) {
+    const problems = malformedFindings(parsing).map(({ sentence }) => sentence);
+    throw refuseCall("policy_malformed", { problems });
+  }
+  const before = stored === undefined ? undefined : parseResourcePolicy(stored);
+  const kept = before?.ok === true ? before.policy.statements.flatMap(findPermissiveKeys) : [];
+  const problems = parsing.policy.statements
+    .flatMap(findPermissiveKeys)
+    .filter((key) => !kept.includes(key))
+    .map((key) => `OverlyPermissiveCondition: ${describePermissiveKey(key)}.`);
+  if (problems.length > 0) throw refuseCall("policy_malformed", { problems });
 }
 
 function mergedTags(

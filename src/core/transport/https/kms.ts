@@ -119,12 +119,13 @@ const translations: Readonly<Record<string, Translation>> = {
     RotationPeriodInDays: rotationPeriodInDays,
     NextRotationDate: seconds(nextRotationDate),
   })),
-  ListKeyRotations: ofKey(({ arn, versions = [] }) => ({
-    Rotations: versions
-      .filter(({ version }) => version !== 1)
-      .map(({ creationDate }) => ({ KeyId: arn, RotationDate: seconds(creationDate) })),
-    ...page(),
-  })),
+  ListKeyRotations: as("DescribeKey", {
+    request: requireKnownMaterial,
+    response: ({ keyMetadata = {} }, json) => ({
+      Rotations: listRotations(keyMetadata, json["IncludeKeyMaterial"]),
+      ...page(),
+    }),
+  }),
 
   TagResource: as("TagKey", { request: withTags }),
   UntagResource: as("UntagKey"),
@@ -210,6 +211,24 @@ function requireSymmetric(json: Json): Json {
 function requireDefaultPolicy(json: Json): Json {
   if ((json["PolicyName"] ?? policyName) === policyName) return json;
   throw refuseCall("validation_failed", { violations: [`PolicyName must be ${policyName}.`] });
+}
+
+const allMaterial = "ALL_KEY_MATERIAL";
+const onlyRotations = "ROTATIONS_ONLY";
+
+function requireKnownMaterial(json: Json): Json {
+  const included = json["IncludeKeyMaterial"] ?? onlyRotations;
+  if (included === allMaterial || included === onlyRotations) return json;
+  const violation = `IncludeKeyMaterial must be ${allMaterial} or ${onlyRotations}.`;
+  throw refuseCall("validation_failed", { violations: [violation] });
+}
+
+/** No rotation made a key's first material, so AWS lists it only on request, without a date. */
+function listRotations({ arn, versions = [] }: Key, included: unknown): readonly Json[] {
+  return versions.flatMap(({ version, creationDate }): Json[] => {
+    if (version !== 1) return [{ KeyId: arn, RotationDate: seconds(creationDate) }];
+    return included === allMaterial ? [{ KeyId: arn }] : [];
+  });
 }
 
 function withTags(json: Json): Json {
