@@ -76,4 +76,8 @@ export const since = {
   owners: 18,
   /** The material with which keys encrypt the data of applications, and grants on keys. */
   applicationKeys: 18,
+  /** Searches of the audit log for a key by any of its names. */
+  keySearch: 19,
+  /** Session tokens that hold a user instead of a role session. */
+  userCredentials: 19,
 } as const;

@@ -285,9 +285,9 @@ export const grantCommands = [
       );
     }),
 
-  command("access aws-credentials", "print AWS credentials for your single sign-on", "")
+  command("access aws-credentials", "print temporary AWS credentials with your own rights", "")
     .details(
-      "For credential_process in ~/.aws/config. They last an hour, and end when you sign out.",
+      "For credential_process in ~/.aws/config. They last an hour, and end with your token or single sign-on.",
     )
     .call(async (client): Promise<Output> => {
       const issued = await client.getSignOnCredentials({});

@@ -199,7 +199,7 @@ export const accessErrors = {
   ),
   not_signed_on: error(
     invalidState,
-    `These credentials are not from single sign-on to a role. Run ${quotedCommand("login", { sso: true })}, or use an access key.`,
+    `Only a person's own sign-in can get AWS credentials. Run ${quotedCommand("login")} with a user's token or single sign-on. A program needs an access key.`,
   ),
   policy_ready_made: error<{ name: string }>(
     invalidState,

@@ -33,7 +33,7 @@ export interface Principal {
   readonly signedFor?: string | undefined;
   /** Set if and only if `kind` is `web_identity`. `arn` is then the provider's ARN. */
   readonly token?: { readonly identity: WebIdentity; readonly claims: Claims } | undefined;
-  /** Set if the web console issued what the caller presented. Absent for a stored principal. */
+  /** Set if what the caller presented was derived from `credential`. Absent if it is stored. */
   readonly console?: ConsoleGrant | undefined;
   /** The federated caller that is bound to this user or role. For a session, see `session`. */
   readonly person?: FederatedPerson | undefined;
@@ -111,14 +111,17 @@ export const recordIdOf = memoized(recordNamed, maxCachedCallers);
 
 /** A grant only restricts access: `credential` is still that of the original authentication. */
 export interface ConsoleGrant {
-  /** `code`: exchanged by `holdfast login --sso` for a token of the kind `cli`. */
-  readonly kind: "session" | "link" | "code" | "cli";
+  /**
+   * `code`: exchanged by `holdfast login --sso` for a token of the kind `cli`. `aws`: a user's
+   * temporary AWS credentials, which GetSignOnCredentials issues instead of the console.
+   */
+  readonly kind: "session" | "link" | "code" | "cli" | "aws";
   readonly id: string;
   readonly issuedAt: number;
   readonly expiresAt: number;
   /** The user's session revocation marker when the grant was issued. */
   readonly sessionsEnded: number;
-  /** The `cli` token that it was derived from, and ends with. */
+  /** The grant that it was derived from, and ends with. */
   readonly parent?: ConsoleGrant | undefined;
 }
 

@@ -74,7 +74,7 @@ export class ConsoleCredentials {
    * `console_recovery_token` and `console_service_token`.
    */
   issue(
-    kind: ConsoleGrant["kind"],
+    kind: ConsoleCredential["kind"],
     principal: Principal,
     challenge?: string,
   ): { readonly token: string; readonly expiresAt: number } {
@@ -93,7 +93,7 @@ export class ConsoleCredentials {
       issuedAt: now,
       expiresAt: now + (kind === "link" || kind === "code" ? shortLifetimesMs[kind] : lifetimeMs),
       sessionsEnded: sessionsEndedOf(principal, access.known),
-      parent: principal.console?.kind === "cli" ? principal.console : principal.console?.parent,
+      parent: parentOf(principal.console),
     };
     const content: Content = {
       principal: { ...principal, console: grant },
@@ -165,6 +165,11 @@ export class ConsoleCredentials {
   get #keyring(): Keyring {
     return requireKeyring(this.#deps.keys);
   }
+}
+
+/** A link or a code is used up by the exchange, so what it is exchanged for cannot end with it. */
+function parentOf(presented: ConsoleGrant | undefined): ConsoleGrant | undefined {
+  return presented?.kind === "cli" || presented?.kind === "aws" ? presented : presented?.parent;
 }
 
 export function consoleHandlers(credentials: ConsoleCredentials): HandlersFor<ConsoleOperation> {

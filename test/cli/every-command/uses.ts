@@ -214,7 +214,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "access approve": use("0000000000000000000000000", unknownId),
   "access reject": use("0000000000000000000000000", unknownId),
   "access end": use("0000000000000000000000000", unknownId),
-  "access aws-credentials": use("", noPerson),
+  "access aws-credentials": use("", credential),
   "access whoami": use(""),
   "access people": use("company:person/dana@example.com", {
     ...noPerson,

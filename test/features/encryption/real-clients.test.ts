@@ -64,6 +64,38 @@ describe("the clients of AWS KMS, with a grant on one key", () => {
     }
   });
 
+  it("sops works for a person who has only a token, until that is revoked", async function () {
+    const folder = ownFolder("person");
+    const principal = "user/ann";
+    await node.client.createPrincipal({ principal });
+    await node.holdfast(`key grant ${keyId} ${principal} decrypt`);
+    const { token = "", tokenId = "" } = await node.client.createToken({ principal });
+    const [profile = assert.fail("the guide has no profile")] = blocksOf(guide, "ini");
+    const command = `'${process.execPath}' '${join(packageFolder(), "dist/src/cli/main.js")}'`;
+    writeFileSync(join(folder, "config"), profile.replace("holdfast", command));
+    writeFileSync(join(folder, "plain.yaml"), "password: hunter2\n");
+    const variables = {
+      ...environment,
+      PATH: process.env["PATH"] ?? "",
+      HOLDFAST_TOKEN: token,
+      AWS_ACCESS_KEY_ID: "",
+      AWS_SECRET_ACCESS_KEY: "",
+      AWS_CONFIG_FILE: join(folder, "config"),
+    };
+    const sops = programIn(requireSops(this), variables, folder);
+
+    writeFileSync(
+      join(folder, "encrypted.yaml"),
+      await sops("encrypt", "--kms", arn, "plain.yaml"),
+    );
+    assert.equal(await sops("decrypt", "encrypted.yaml"), "password: hunter2\n");
+    const { records } = await node.client.searchAudit({ action: "Decrypt", principal });
+    assert.equal(records.length, 1);
+
+    await node.client.deleteToken({ principal, tokenId });
+    await assert.rejects(sops("decrypt", "encrypted.yaml"));
+  });
+
   it("OpenTofu encrypts its state", async function () {
     const folder = ownFolder("tofu");
     const tofu = programIn(platformProgram(this, "tofu", "opentofu"), environment, folder);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import type { ConsoleGrant, Principal } from "../../../src/core/access/principal.ts";
+import type { Principal } from "../../../src/core/access/principal.ts";
+import type { ConsoleCredential } from "../../../src/core/api/auth/credentials.ts";
 import { epochMs } from "../../../src/base/ids.ts";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import {
@@ -48,7 +49,7 @@ describe("the console's credentials", () => {
     alice = (await addUser(node, "alice", { statements: [lists] })).principal;
   });
 
-  function issue(kind: ConsoleGrant["kind"], principal = alice) {
+  function issue(kind: ConsoleCredential["kind"], principal = alice) {
     const { token } = credentials.issue(kind, principal);
     return { kind, token, principal: credentials.principalOf({ kind, token }) ?? assert.fail() };
   }

@@ -5,7 +5,10 @@ import { utf8 } from "../../../base/bytes.ts";
 import { assert } from "../../../base/assert.ts";
 import { parsePresentedToken, readBearer, type SessionKeys } from "../../crypto/credential-text.ts";
 import { isSameSecret } from "../../../base/same-secret.ts";
-import { sessionEndReason } from "../../services/authorization/effective-policies.ts";
+import {
+  effectivePolicies,
+  sessionEndReason,
+} from "../../services/authorization/effective-policies.ts";
 import {
   isTemporaryCredentialSpent,
   oneTimeCredential,
@@ -198,11 +201,15 @@ function inSession(
 ): PresentedSession | undefined {
   const opened = openSession(requireKeyring(keys), presented, known.sessionKey());
   if (opened === undefined) return undefined;
-  const { session, secretAccessKey } = opened;
-  const end = sessionEndReason(session, known, clock.now());
+  const { session, user, secretAccessKey } = opened;
+  // Either function returns a string only to say why the credentials have ended.
+  const end = user
+    ? effectivePolicies(user, known, clock.now())
+    : sessionEndReason(session, known, clock.now());
   if (end === "expired") throw refuseCall("credentials_expired", {});
-  if (end !== undefined) return undefined;
-  return { principal: sessionPrincipal(account, session, presented.accessKeyId), secretAccessKey };
+  if (typeof end === "string") return undefined;
+  const principal = user ?? sessionPrincipal(account, session, presented.accessKeyId);
+  return { principal, secretAccessKey };
 }
 
 function bearerInSession(keys: SessionKeys, deps: RegionCredentialDeps): Principal | undefined {
@@ -312,7 +319,7 @@ function placeOf(accessKeyId: string, scope: Scope): string {
 }
 
 export interface ConsoleCredential {
-  readonly kind: ConsoleGrant["kind"];
+  readonly kind: Exclude<ConsoleGrant["kind"], "aws">;
   readonly token: string;
   /** For a `code`: the PKCE challenge of the CLI process that may redeem it. */
   readonly challenge?: string | undefined;

@@ -1,4 +1,4 @@
-// Operations that start role sessions.
+// Operations that issue temporary credentials: role sessions, and those of a person's sign-in.
 import type { ContextTag } from "../../access/access-attributes.ts";
 import { recordNamed } from "../../access/policy-principal.ts";
 import {
@@ -19,9 +19,10 @@ import type { Handler, OperationCall } from "../operation-call.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
 import { entityId, entityNamed, parseEntity, type EntityName } from "../entity-names.ts";
-import { sessionCredentials, sessionPrincipal } from "./session-credentials.ts";
+import { sessionCredentials, sessionPrincipal, userCredentials } from "./session-credentials.ts";
 import { withSessionClaims } from "./web-session.ts";
-import { bindingIn } from "../authorization/outside-identity.ts";
+import { sessionsEndedOf } from "../authorization/effective-policies.ts";
+import { bindingIn, identityExpiry } from "../authorization/outside-identity.ts";
 import { isOnHold } from "../../storage/recovery-hold.ts";
 import { iamName } from "../../../base/arn.ts";
 import { without } from "../../../base/objects.ts";
@@ -76,11 +77,11 @@ async function beginSession(
   };
 }
 
-/** The sign-in's own session under an access key. It ends when the sign-in does. */
+/** Gives a person's sign-in an access key, which has the same rights and ends with the sign-in. */
 export const getSignOnCredentials: Handler<"GetSignOnCredentials"> = async (call) => {
   const { principal } = call.caller;
   const { clock, entropy } = call.deps;
-  if (principal.session?.person?.signOn === undefined) throw refuseCall("not_signed_on", {});
+  if (principal.session?.person?.signOn === undefined) return issueToUser(call);
   const expiresAt = epochMs(
     Math.min(principal.session.expiresAt, clock.now() + defaultSeconds * 1_000),
   );
@@ -88,6 +89,39 @@ export const getSignOnCredentials: Handler<"GetSignOnCredentials"> = async (call
   const issued = sessionCredentials(session, { keyring: call.keyring, entropy });
   return { ...without(issued, "token"), expiresDate: expiresAt };
 };
+
+/**
+ * The credentials authenticate the caller's own principal, which keeps the ID of its token. Every
+ * decision looks that token and its user up again, so whatever revokes either ends them at once.
+ */
+function issueToUser(call: OperationCall): ResponseOf<"GetSignOnCredentials"> {
+  const { principal } = call.caller;
+  const { clock, entropy, group, access } = call.deps;
+  const { known } = access;
+  const { credential, console: parent } = principal;
+  if (credential === undefined || !isPersonSignedIn(principal, known)) {
+    throw refuseCall("not_signed_on", {});
+  }
+  requireSupport(group.view, "userCredentials");
+  const issuedAt = clock.now();
+  const expiresAt = Math.min(
+    issuedAt + defaultSeconds * 1_000,
+    known.accessToken(credential)?.expiresAt ?? identityExpiry(credential) ?? Infinity,
+    parent?.expiresAt ?? Infinity,
+  );
+  const id = Buffer.from(entropy.bytes(12)).toString("base64url");
+  const sessionsEnded = sessionsEndedOf(principal, known);
+  const grant = { kind: "aws", id, issuedAt, expiresAt, sessionsEnded, parent } as const;
+  const user = { ...principal, console: grant };
+  const issued = userCredentials(user, { keyring: call.keyring, entropy });
+  return { ...without(issued, "token"), expiresDate: epochMs(expiresAt) };
+}
+
+/** A role and a service token are programs. Temporary credentials are no sign-in of their own. */
+function isPersonSignedIn({ kind, arn, console }: Principal, known: KnownPrincipals): boolean {
+  const record = kind === "user" ? known.principal(recordNamed(arn))?.record : undefined;
+  return record?.kind === "user" && record.serviceToken === undefined && console?.kind !== "aws";
+}
 
 /** The shared key to encrypt the session with. Undefined if only this region may accept it. */
 function sharedKeyFor({ deps }: OperationCall, { signIn }: Session): SessionKey | undefined {
@@ -133,9 +167,10 @@ function newSession(call: OperationCall, role: PrincipalRecord, request: Session
 function signInOf(principal: Principal): SignIn | undefined {
   const inherited = principal.session?.signIn;
   const binding = bindingIn(principal.credential) ?? inherited?.binding;
-  const grants = [principal.console, principal.console?.parent].flatMap((grant) =>
-    grant === undefined ? [] : [{ id: grant.id, issuedAt: grant.issuedAt }],
-  );
+  const grants = [];
+  for (let grant = principal.console; grant !== undefined; grant = grant.parent) {
+    grants.push({ id: grant.id, issuedAt: grant.issuedAt });
+  }
   const own = grants.length === 0 ? undefined : { share: quotaKeyOf(principal), grants };
   const console = inherited?.console ?? own;
   return (binding ?? console) && { binding, console };

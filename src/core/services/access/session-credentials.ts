@@ -1,6 +1,6 @@
-// Credentials of a role session. The region stores nothing: the session token holds the whole
-// session, encrypted under the region's keys or a key that regions share, so any unsealed node can
-// verify it.
+// Temporary credentials of a role session or a user. The region stores nothing: the session token
+// holds the whole session or user, encrypted under the region's keys or a key that regions share,
+// so any unsealed node can verify it.
 import { type Principal, sessionCaller, type Session } from "../../access/principal.ts";
 import { textOf, utf8 } from "../../../base/bytes.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
@@ -29,11 +29,13 @@ export interface SessionSetting {
   readonly sharedKey?: WrappedSessionKey | undefined;
 }
 
+/** Says whom the credentials authenticate. Those of a user end with its grant of the kind `aws`. */
+type Holder =
+  | { readonly session: Session; readonly user?: never }
+  | { readonly user: Principal; readonly session?: never };
+
 /** The plaintext of a session token. */
-interface TokenContent {
-  readonly secretAccessKey: string;
-  readonly session: Session;
-}
+type TokenContent = Holder & { readonly secretAccessKey: string };
 
 /** The token is sent in a header of every request, and must leave space for other headers. */
 const maxContentBytes = 3_500;
@@ -44,16 +46,28 @@ const maxOriginBytes = 500;
  * Issues credentials that are valid for the session's lifetime. Does not authorize the request.
  * Throws `policy_malformed`, and `access_limit` if the policy and tags together are too long.
  */
-export function sessionCredentials(
-  session: Session,
+export function sessionCredentials(session: Session, setting: SessionSetting): SessionCredentials {
+  if (session.policy !== undefined) requireValidPolicy(session.policy, "session");
+  return issue({ session }, setting);
+}
+
+/** Only this region accepts the credentials. Does not authorize the request. */
+export function userCredentials(
+  user: Principal,
+  setting: Omit<SessionSetting, "sharedKey">,
+): SessionCredentials {
+  return issue({ user }, setting);
+}
+
+function issue(
+  holder: Holder,
   { keyring, entropy, sharedKey }: SessionSetting,
 ): SessionCredentials {
-  if (session.policy !== undefined) requireValidPolicy(session.policy, "session");
   const minted = mintSessionKey(entropy);
   const { secretAccessKey } = minted;
-  const content: TokenContent = { secretAccessKey, session };
+  const content: TokenContent = { secretAccessKey, ...holder };
   using bytes = Plaintext.take(utf8(JSON.stringify(content)));
-  const { signIn, person } = session;
+  const { signIn, person }: Partial<Session> = holder.session ?? {};
   const originBytes = Buffer.byteLength(JSON.stringify({ signIn, person }));
   if (bytes.reveal().length > maxContentBytes + Math.min(originBytes, maxOriginBytes)) {
     throw refuseCall("access_limit", { what: "session_bytes", limit: maxContentBytes });

@@ -139,3 +139,9 @@ export function bindingIn(credential = ""): SignIn["binding"] {
   const [, provider, id] = credentialForm.exec(credential) ?? [];
   return provider === undefined || id === undefined ? undefined : { provider, id };
 }
+
+/** When the credential ends, if an identity provider authenticated the caller. */
+export function identityExpiry(credential: string): number | undefined {
+  const expiresAt = credentialForm.exec(credential)?.[4];
+  return expiresAt === undefined ? undefined : Number(expiresAt);
+}

@@ -59,7 +59,7 @@ async function assume(caller: Principal): Promise<Principal> {
   const { accessKeyId = "", sessionToken = "" } = await node.call("AssumeRole", request, caller);
   const keyring = node.keys.keyring();
   const opened = keyring && openSession(keyring, { accessKeyId, sessionToken });
-  assert.ok(opened);
+  assert.ok(opened?.session);
   return sessionPrincipal(caller.account, opened.session, accessKeyId);
 }
 

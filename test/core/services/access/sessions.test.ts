@@ -49,7 +49,7 @@ function assume(by: Principal, wish: Wish = {}): Promise<ResponseOf<"AssumeRole"
 /** Whom the region takes the answer for. */
 function callerWith({ accessKeyId = "", sessionToken = "" }: ResponseOf<"AssumeRole">): Principal {
   const opened = openSession(requireKeyring(node.keys), { accessKeyId, sessionToken });
-  assert.ok(opened !== undefined);
+  assert.ok(opened?.session !== undefined);
   return sessionPrincipal(account, opened.session, accessKeyId);
 }
 

@@ -76,8 +76,16 @@ export const credentialKinds: Readonly<Record<string, CredentialKind>> = {
     signIn: async (holder, provider) => issued(holder, "session", await signOn(holder, provider)),
   },
   "single sign-on on the command line": { principals: all, grantee, signIn: byLogin },
+  "the AWS credentials of a user's token": {
+    principals: ["user/caller"],
+    signIn: async (holder) =>
+      exchange(holder, await holder.region.tokenOf(holder.self), {
+        name: "GetSignOnCredentials",
+        request: {},
+      }),
+  },
   "the AWS credentials of single sign-on": {
-    principals: roles,
+    principals: all,
     grantee,
     signIn: async (holder, provider) =>
       exchange(holder, await byLogin(holder, provider), {
