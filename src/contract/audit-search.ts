@@ -16,6 +16,7 @@ export interface SearchedEvent {
     readonly sessionContext?: { readonly startedBy?: readonly string[] | undefined } | undefined;
   };
   readonly requestParameters: Readonly<Record<string, unknown>> | null;
+  readonly responseElements?: Readonly<Record<string, unknown>> | null;
   readonly additionalEventData?: Readonly<Record<string, unknown>> | undefined;
   readonly errorCode?: string | undefined;
   readonly resources?: readonly { readonly ARN: string }[] | undefined;
@@ -28,6 +29,8 @@ export type AuditOutcome = (typeof auditOutcomes)[number];
 export interface AuditFilter {
   readonly principal?: string | undefined;
   readonly secret?: string | undefined;
+  /** The ID of the key that `secret` names, if any. The records of that key match `secret` too. */
+  readonly keyId?: string | undefined;
   readonly secretName?: string | undefined;
   readonly action?: string | undefined;
   readonly outcome?: AuditOutcome | undefined;
@@ -37,12 +40,14 @@ export interface AuditFilter {
 
 export function auditMatcher(filter: AuditFilter): (event: SearchedEvent) => boolean {
   const { principal = "", secret, secretName, action, outcome, since = "", until = "~" } = filter;
+  const subjects = [secret, filter.keyId].filter((text) => text !== undefined);
+  const isWanted = (named: string): boolean => subjects.some((text) => named.includes(text));
   const conditions: readonly ((event: SearchedEvent) => boolean)[] = [
     ({ eventTime }) => eventTime >= since && eventTime < until,
     ({ eventName }) => action === undefined || eventName.toLowerCase() === plainAction(action),
     (event) => principal === "" || namesOf(event).some((name) => name?.includes(principal)),
     (event) => outcome === undefined || outcomeOf(event) === outcome,
-    (event) => secret === undefined || secretsOf(event).some((id) => id.includes(secret)),
+    (event) => secret === undefined || [...secretsOf(event), ...keysOf(event)].some(isWanted),
     (event) => secretName === undefined || secretsOf(event).map(secretNameIn).includes(secretName),
   ];
   return (event) => conditions.every((holds) => holds(event));
@@ -82,6 +87,30 @@ function secretsOf(event: SearchedEvent): readonly string[] {
   return [...named.filter((id) => typeof id === "string"), ...resources.map(({ ARN }) => ARN)];
 }
 
+/**
+ * Returns the keys as a call of KMS or an event has named them. A record has no ARN if its key does
+ * not exist, or if 0.8.0 or an earlier release wrote it for a change of the key.
+ */
+function keysOf(event: SearchedEvent): readonly string[] {
+  const { requestParameters, responseElements, additionalEventData } = event;
+  const { keyId, sourceKeyId, destinationKeyId, targetKeyId, aliasName } = requestParameters ?? {};
+  const reported = [responseElements?.["keyId"], additionalEventData?.["keyId"]];
+  const named = [keyId, sourceKeyId, destinationKeyId, targetKeyId, aliasName, ...reported];
+  return named.filter((id) => typeof id === "string");
+}
+
+/**
+ * Returns a warning if `secret` looks like an alias that the search has not resolved to `keyId`.
+ * Many records lack the alias: a request to decrypt, for example, need not name its key at all.
+ */
+export function warnOfAlias({
+  secret = "",
+  keyId,
+}: Pick<AuditFilter, "secret" | "keyId">): string | undefined {
+  if (keyId !== undefined || !/^(?:arn:aws:kms:[^/]*:)?alias\//.test(secret)) return undefined;
+  return `This search cannot tell which key ${secret} names, so it finds only the calls that used this alias. To find all calls on the key, search for the key's ID.`;
+}
+
 /** The exceptions of failed authentication and authorization. */
 const denial =
   /^(AccessDenied|UnrecognizedClient|MissingAuthentication|ExpiredToken|(Invalid|Incomplete)Signature)/;
@@ -114,7 +143,7 @@ export function summarizeEvent(event: SearchedEvent): EventSummary {
     principal: userIdentity.arn ?? userIdentity.type,
     person: otherPersonOf(userIdentity),
     proposedBy: typeof proposer === "string" ? proposer : undefined,
-    secret: secretsOf(event)[0],
+    secret: secretsOf(event)[0] ?? keysOf(event)[0],
     sourceAddress: sourceIPAddress,
     outcome: outcomeOf(event),
     errorCode,

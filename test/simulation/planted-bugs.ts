@@ -141,7 +141,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "early audit record kept after a failure",
     file: "src/core/api/audit-gate.ts",
-    find: "recordFailure(this.#described(undefined), error)",
+    find: "recordFailure({ ...this.#described(undefined), errors }, error)",
     replace: "recordFailure(this.#request, error)",
   },
   {

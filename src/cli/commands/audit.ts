@@ -3,6 +3,7 @@ import { Option, type Command } from "commander";
 import {
   auditOutcomes,
   eventLine,
+  warnOfAlias,
   type AuditFilter,
   type SearchedEvent,
 } from "../../contract/audit-search.ts";
@@ -40,7 +41,7 @@ export const commands = [
       "part of the caller's ARN or access key ID, or of the person behind it",
       tokenIdOr,
     )
-    .option("--secret <text>", "part of the secret's name or ARN")
+    .option("--secret <text>", "part of the secret's name or ARN, or a key's ID, ARN or alias")
     .option("--secret-name <secret>", "the secret's whole name or ARN", secretNameIn)
     .option("--action <action>", "the operation, such as GetSecretValue")
     .addOption(new Option("--outcome <outcome>", "how the request ended").choices(auditOutcomes))
@@ -115,7 +116,7 @@ async function searchRegion({ limit, ...filter }: SearchOptions, self: Command):
     const maxResults = Math.max(1, Math.min(1_000, limit - records.length));
     return client.searchAudit({ ...filter, since, until, maxResults, nextToken });
   });
-  let last: Pick<SearchAuditResponse, "missingNodes" | "lostLogs" | "nextToken"> = {
+  let last: Pick<SearchAuditResponse, "missingNodes" | "lostLogs" | "nextToken" | "keyId"> = {
     missingNodes: [],
     lostLogs: [],
   };
@@ -134,6 +135,8 @@ async function searchRegion({ limit, ...filter }: SearchOptions, self: Command):
     );
   }
   for (const { message } of missingNodes) printWarning(`Incomplete result. ${message}`, self);
+  const ofAlias = warnOfAlias({ secret: filter.secret, keyId: last.keyId });
+  if (ofAlias !== undefined) printWarning(ofAlias, self);
   const latest = records.slice(0, limit).reverse();
   const more = last.nextToken !== undefined;
   const count = latest.length.toLocaleString("en-US");

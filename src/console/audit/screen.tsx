@@ -10,7 +10,7 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { useMemo, useState, type ReactNode } from "react";
 import { useLocation } from "react-router";
-import { isDryRun } from "../../contract/audit-search.ts";
+import { isDryRun, warnOfAlias } from "../../contract/audit-search.ts";
 import { csvText } from "../../contract/csv.ts";
 import type { AuditRecord } from "../../generated/public-contract.ts";
 import type { RequestOf, ResponseOf } from "../api.ts";
@@ -54,6 +54,7 @@ function Records(): ReactNode {
   // An empty page is shown too: it says how far back the search has come.
   const pages = usePaged("SearchAudit", { ...request, maxResults }, (page) => [page]);
   const page = pages.error === null ? pages.items[0] : undefined;
+  const ofAlias = page && warnOfAlias({ secret: request.secret, keyId: page.keyId });
   const [shown, show] = useState<AuditRecord>();
   const refresh = (): void => {
     setRefreshedAt(Date.now());
@@ -71,6 +72,7 @@ function Records(): ReactNode {
         </>
       }
     >
+      {ofAlias !== undefined && <Alert type="warning">{ofAlias}</Alert>}
       {gapsOf(page).length > 0 && (
         <Alert type="warning" header="Some records are missing">
           {gapsOf(page).join(". ")}.

@@ -20,6 +20,7 @@ export interface LintFinding {
     | "VariableWithoutVersion"
     | "UnrestrictedIssuer"
     | "MissingAlias"
+    | "AliasAsKey"
     | "QualifiedFunction"
     | "DirectDecrypt"
     | "PermissiveCondition"
@@ -89,6 +90,7 @@ function* lintStatement(statement: PolicyStatement, context: Context): Generator
     for (const value of values) yield* lintText(value, context);
   }
   yield* lintAliases(statement, context);
+  yield* lintAliasAsKey(statement, context);
   yield* lintKeyUse(statement, context);
   for (const arn of functionsOnlyQualified(statement, context)) {
     const why = "a function is authorized by its ARN without a qualifier";
@@ -169,6 +171,35 @@ function* lintAliases(statement: PolicyStatement, context: Context): Generator<F
     "MissingAlias",
     `${someOf(missing, 3)} must be allowed on the alias as well as on the key; ${fix}`,
   ];
+}
+
+const aliasArnForm = /^arn:[^:]*:kms:[^:]*:[^:]*:alias\//;
+
+/** As in AWS, a call on a key is authorized on the key's own ARN, however the caller names it. */
+function* lintAliasAsKey(statement: PolicyStatement, context: Context): Generator<Found> {
+  const alias = statement.resources.items.find((item) => aliasArnForm.test(item));
+  if (alias !== undefined && isAliasMeantAsKey(statement, context)) {
+    const fix = "name the key by its ARN, or use the condition key kms:ResourceAliases";
+    yield ["AliasAsKey", `${displayText(alias, 200)} matches only the alias, not its key; ${fix}`];
+  }
+  for (const { key, values } of statement.conditions) {
+    const value = values.find((each) => aliasArnForm.test(each) || each.startsWith("alias/"));
+    if (value === undefined || key.toLowerCase() !== "secretsmanager:kmskeyarn") continue;
+    yield ["AliasAsKey", `${key} is never ${displayText(value, 200)}; name the key by its ARN`];
+  }
+}
+
+/** A statement that manages aliases needs their ARNs beside those of the keys. */
+function isAliasMeantAsKey(statement: PolicyStatement, context: Context): boolean {
+  const actions = context.actions
+    .filter(({ action, about }) => action.startsWith("kms:") && about === "resource")
+    .map(({ action }) => action)
+    .filter((action) => hasAction(statement, action, context));
+  if (actions.every((action) => aliasActions.includes(action))) return false;
+  const managesAliases = actions.some((action) => aliasActions.includes(action));
+  const listsKeys =
+    statement.resources.sense === "these" && reachOf(statement, "kms", "key/") !== "none";
+  return !(managesAliases && listsKeys);
 }
 
 export const directDecryptFix =

@@ -2,7 +2,7 @@
 // type that has `call` and `stream`.
 import type { EndSignal } from "../../base/call-end.ts";
 import type { LogIndex } from "../../base/ids.ts";
-import type { RefusedError } from "../../contract/errors/errors.ts";
+import type { Refusal, RefusedError } from "../../contract/errors/errors.ts";
 import type { CallName, StreamName } from "../../contract/operations.ts";
 import type { Principal } from "../access/principal.ts";
 import type { AuditFields } from "../audit/audit-event.ts";
@@ -26,6 +26,18 @@ export interface RequestHead {
   readonly unlessOnHold?: boolean;
   /** Absent if the caller's errors are the same during a move as at other times. */
   readonly duringMove?: MoveHandling;
+  readonly errors?: ApiErrors | undefined;
+}
+
+/**
+ * Describes the errors of an API that differs from `wireStatus`, as KMS does. The pipeline needs
+ * them because an audit record must have the exception that the client got.
+ */
+export interface ApiErrors {
+  /** An undefined `refusal` means an internal error. */
+  describe(refusal: Refusal | undefined): { readonly exception: string; readonly message: string };
+  /** Throws `RefusedError` if the API reports this response of a read as an error. */
+  checkResponse(response: object): void;
 }
 
 export interface CallTime {

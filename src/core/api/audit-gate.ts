@@ -35,6 +35,7 @@ import {
   sourcesRead,
   type CompactableRead,
 } from "./first-reads.ts";
+import type { ApiErrors } from "./api-request.ts";
 import { callerNetwork } from "./auth/client-address.ts";
 import { accessRequestIn } from "../services/authorization/authorization.ts";
 import type { ExpectedRead } from "../services/secrets/expected-read.ts";
@@ -62,7 +63,7 @@ export interface CallRecord {
   countReads(): number;
   /** Rejects if the response must be withheld because its record is not on disk. */
   succeeded(response: object): Promise<void>;
-  failed(error: unknown): Promise<void>;
+  failed(error: unknown, errors?: ApiErrors): Promise<void>;
 }
 
 /**
@@ -177,7 +178,10 @@ export class AuditGate {
   }
 
   /** Records a request that did not reach its operation. */
-  rejected(error: unknown, known: Origin & Pick<AuditedRequest, "eventName" | "requestId">): void {
+  rejected(
+    error: unknown,
+    known: Origin & Pick<AuditedRequest, "eventName" | "requestId" | "errors">,
+  ): void {
     const name = publicOperationNamed(known.eventName ?? "");
     const readOnly = name === undefined || operationKind(name) !== "write";
     const event = this.#failureEvent({ ...known, readOnly, source: sourceOf(name) }, error);
@@ -357,7 +361,7 @@ class PendingRecord implements CallRecord {
     return this.#gate.recordSuccess(this.#operation, request, response, this.#read);
   }
 
-  failed(error: unknown): Promise<void> {
+  failed(error: unknown, errors?: ApiErrors): Promise<void> {
     if (this.#isAnticipated) this.#gate.endRead();
     const { subject } = this.#request;
     // A search that finds the early record by its ARN must find this one too.
@@ -366,7 +370,7 @@ class PendingRecord implements CallRecord {
       if (this.#readsKey) subject.key ??= { arn };
       else subject.secret ??= arn;
     }
-    return this.#gate.recordFailure(this.#described(undefined), error);
+    return this.#gate.recordFailure({ ...this.#described(undefined), errors }, error);
   }
 
   get #readsKey(): boolean {

@@ -7,6 +7,7 @@ import type { Entropy } from "../../base/entropy.ts";
 import type { DraftChange } from "../../contract/batch.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { Origin, Caller, RequestSubject } from "../services/authorization/caller.ts";
+import type { ApiErrors } from "./api-request.ts";
 import { decisionIn } from "./auth/authenticator.ts";
 import { internalError, wireStatus } from "./wire-status.ts";
 import { auditedDryRun, auditedRequest, fittingText, idOf } from "./audited-parameters.ts";
@@ -50,6 +51,8 @@ export interface AuditedRequest extends Origin {
   readonly subject?: RequestSubject | undefined;
   /** The changes of a batch. Only fields that the `audit` columns list are recorded. */
   readonly changes?: readonly DraftChange[] | undefined;
+  /** Present for a failed request of an API that has its own names for errors. */
+  readonly errors?: ApiErrors | undefined;
 }
 
 /** The AWS service that defines the operation, or "holdfast" if none does. */
@@ -77,7 +80,7 @@ export function requestEvent(
   const { region, account, clock, entropy } = deps;
   const { responseElements = null, secrets, error } = cameTo;
   const { clientCertificate, invokedBy: inside = "" } = request;
-  const { errorCode, errorMessage } = cameTo.refused ?? errorMembers(error);
+  const { errorCode, errorMessage } = cameTo.refused ?? errorMembers(error, request.errors);
   return {
     eventTime: timeText(clock.now()),
     eventSource: request.source,
@@ -134,12 +137,20 @@ function additionalDataOf(
   return decisionId === undefined ? additionalEventData : { decisionId, ...additionalEventData };
 }
 
-function errorMembers(error: unknown): Pick<AuditEvent, "errorCode" | "errorMessage"> {
+function errorMembers(
+  error: unknown,
+  errors: ApiErrors | undefined,
+): Pick<AuditEvent, "errorCode" | "errorMessage"> {
   if (error === undefined) return {};
   // The message of an internal error may contain anything, so it is not recorded.
-  if (!(error instanceof RefusedError)) return { errorCode: internalError.awsType };
-  const { awsType } = wireStatus[error.refusal.code];
-  return { errorCode: awsType, errorMessage: fittingText(error.message) };
+  if (!(error instanceof RefusedError)) {
+    return { errorCode: errors?.describe(undefined).exception ?? internalError.awsType };
+  }
+  const sent = errors?.describe(error.refusal);
+  return {
+    errorCode: sent?.exception ?? wireStatus[error.refusal.code].awsType,
+    errorMessage: fittingText(sent?.message ?? error.message),
+  };
 }
 
 function resourcesOf(
@@ -148,7 +159,7 @@ function resourcesOf(
   accountId: string,
 ): readonly AuditedResource[] | undefined {
   if (subject?.key !== undefined) {
-    const keys = [subject.key, ...(subject.destinationKey ? [subject.destinationKey] : [])];
+    const keys = [subject.key, ...(subject.secondKey ? [subject.secondKey] : [])];
     return keys.map(({ arn }) => ({ ARN: arn, accountId, type: "AWS::KMS::Key" }));
   }
   const ARN = secrets?.[0] ?? subject?.secret;
@@ -365,9 +376,9 @@ function stepsOf(
 }
 
 export function reportOf({ readOnly, subject }: AuditedRequest, response: Reply): RequestOutcome {
-  if (subject?.key !== undefined) {
+  if (subject?.key?.versionId !== undefined) {
     const keyVersionId = subject.key.versionId;
-    const destinationKeyVersionId = subject.destinationKey?.versionId;
+    const destinationKeyVersionId = subject.secondKey?.versionId;
     return { additionalEventData: { keyVersionId, destinationKeyVersionId } };
   }
   const { arn, versionId, accessKeyId } = response;

@@ -325,6 +325,7 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
           record.anticipate((reader) => handlers.expectedRead(reader, draft, operation));
         }
         response = await handlers.dispatcher.call(operation, record.caller, draft);
+        this.#head.errors?.checkResponse(response);
         const reads = record.countReads();
         if (reads) this.#limitRate(quotaKeyOf(caller.principal), "GetSecretValue", reads);
       } catch (thrown) {
@@ -332,7 +333,7 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
         const handled = await holdIfMisdirected(this.#deps.misdirected, write);
         this.isMisdirected = handled.isMisdirected;
         this.moveHandling = handled.moveHandling;
-        await record.failed(handled.error);
+        await record.failed(handled.error, this.#head.errors);
         throw handled.error;
       }
       await record.succeeded(response);
@@ -440,10 +441,10 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
   /** Audits and reports an error that no audit record of a call covers. Returns it. */
   #reject(error: unknown): unknown {
     if (this.#isHandled(error)) return error;
-    const { origin, accessKeyId } = this.#head;
+    const { origin, accessKeyId, errors } = this.#head;
     const { requestId } = this;
     const eventName = this.#operation;
-    this.#deps.audit.rejected(error, { ...origin, accessKeyId, eventName, requestId });
+    this.#deps.audit.rejected(error, { ...origin, accessKeyId, eventName, requestId, errors });
     return this.#report(error);
   }
 

@@ -101,6 +101,14 @@ export interface ServiceEventDeps extends TrailHome {
 /** Optional CloudTrail fields that a service event may set. */
 export type ServiceEventMembers = Partial<Pick<AuditEvent, "errorMessage" | "requestID">>;
 
+/** These events name their key by `keyId`. */
+const keyEvents: ReadonlySet<ServiceEventName> = new Set([
+  "RotateKey",
+  "DeleteKey",
+  "ActivateKeyVersion",
+  "RewrapDataKeys",
+]);
+
 export function serviceEvent(
   { nodeId, region, account, clock, uuid }: ServiceEventDeps,
   eventName: ServiceEventName,
@@ -108,6 +116,8 @@ export function serviceEvent(
   { errorMessage, requestID = null }: ServiceEventMembers = {},
 ): AuditEvent {
   const source = eventSources[eventName];
+  const keyId = keyEvents.has(eventName) ? additionalEventData?.["keyId"] : undefined;
+  const keyArn = typeof keyId === "string" && `arn:aws:kms:${region}:${account}:key/${keyId}`;
   return {
     eventTime: new Date(clock.now()).toISOString(),
     eventSource: source,
@@ -124,6 +134,7 @@ export function serviceEvent(
     errorMessage,
     requestID,
     eventID: uuid(),
+    ...(keyArn && { resources: [{ ARN: keyArn, accountId: account, type: "AWS::KMS::Key" }] }),
     readOnly: false,
   };
 }

@@ -160,6 +160,12 @@ function timeOf(line: string): string | undefined {
   return /^\{"eventVersion":"1","eventTime":"([\d:.TZ-]{24})"/.exec(line)?.[1];
 }
 
+function asInJson(texts: readonly (string | undefined)[]): readonly string[] {
+  return texts
+    .filter((text) => text !== undefined)
+    .map((text) => JSON.stringify(text).slice(1, -1));
+}
+
 class Page {
   readonly superseded = new SupersededRecords();
   readonly found: FoundLine[] = [];
@@ -167,21 +173,25 @@ class Page {
   readonly #matches: (event: AuditEvent) => boolean;
   /** What the line of a matching record contains. Most lines then need no parsing. */
   readonly #needles: readonly string[];
+  /** A matching line also contains one of these, unless there is none. */
+  readonly #subjects: readonly string[];
   readonly #action: string | undefined;
   readonly #from: TrailCursor | undefined;
   #bytes = 0;
 
   constructor({ filter, from, maxRecords }: TrailScan) {
-    const { principal, secret, secretName, action, outcome = "success" } = filter;
+    const { principal, secret, keyId, secretName, action, outcome = "success" } = filter;
     this.#maxRecords = maxRecords;
     this.#matches = auditMatcher(filter);
     this.#action = action && plainAction(action);
     this.#from = from;
+    this.#needles = asInJson([
+      principal,
+      secretName,
+      outcome === "success" ? undefined : "errorCode",
+    ]);
     // A compact record splits each ARN after its last colon.
-    const ending = secret?.split(":").at(-1);
-    this.#needles = [principal, ending, secretName, outcome === "success" ? undefined : "errorCode"]
-      .filter((text) => text !== undefined)
-      .map((text) => JSON.stringify(text).slice(1, -1));
+    this.#subjects = asInJson([secret?.split(":").at(-1), keyId]);
   }
 
   /** Keeps the line's matching records. Returns the cursor of the first that does not fit. */
@@ -202,6 +212,7 @@ class Page {
   /** Returns the JSON of each matching record, the newest first. */
   #matchesIn(text: string): readonly string[] {
     if (!this.#needles.every((needle) => text.includes(needle))) return [];
+    if (this.#subjects.length > 0 && !this.#subjects.some((each) => text.includes(each))) return [];
     if (this.#action !== undefined) {
       const name = /"eventName":"(\w*)"/.exec(text)?.[1];
       const maySourceMatch = this.#action === "getsecretvalue" && mayListSources(text);

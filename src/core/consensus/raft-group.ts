@@ -111,6 +111,7 @@ export type ForwardedResponse = {
   readonly subject?: {
     readonly secret?: string | undefined;
     readonly key?: { readonly arn: string } | undefined;
+    readonly secondKey?: { readonly arn: string } | undefined;
     readonly grantsAccessTo?: string | undefined;
     readonly protection?: ProtectionOutcome | undefined;
     readonly reads?: readonly Readonly<Record<"arn" | "versionId", string>>[] | undefined;

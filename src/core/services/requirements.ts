@@ -209,6 +209,10 @@ export function enforce(
       if ("action" in requirement) requirePermission(deps.authorize, caller, requirement);
     }
   } catch (error) {
+    // The record of a denial names the call's keys, even if an earlier permission was denied.
+    if (subject !== undefined && Array.isArray(requirements)) {
+      for (const requirement of requirements as Requirement[]) noteKey(subject, requirement);
+    }
     throw isDenial(error) ? explainable({ deps, caller }, error) : error;
   }
 }
@@ -218,9 +222,17 @@ function noteSubject(subject: RequestSubject, requirement: Requirement): void {
     subject.grantsAccessTo = requirement.grantsAccessTo;
     return;
   }
+  subject.secret ??= requirement.resource?.secret?.arn;
+  noteKey(subject, requirement);
+}
+
+/** A call that uses a key only for a secret's value is about that secret, and not about the key. */
+function noteKey(subject: RequestSubject, requirement: Requirement): void {
+  if (!("action" in requirement)) return;
   const { resource, context } = requirement;
-  subject.secret ??= resource?.secret?.arn;
-  if (context?.directUse && resource?.key) subject.key ??= { arn: resource.arn };
+  if (resource?.key?.id === undefined || context?.keyUse !== undefined) return;
+  subject.key ??= { arn: resource.arn };
+  if (subject.key.arn !== resource.arn) subject.secondKey ??= { arn: resource.arn };
 }
 
 /** Gives a decision ID to a denial that no policy decided. */

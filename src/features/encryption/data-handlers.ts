@@ -71,7 +71,7 @@ async function reEncrypt(call: AuthorizedCall, uses: KeyUses, request: RequestOf
   assert(source !== undefined && opened !== undefined, "only a dry run lacks a ciphertext");
   uses.noteInBackground(source);
   call.subject.key = opened.key;
-  call.subject.destinationKey = sealed.key;
+  call.subject.secondKey = sealed.key;
   return {
     keyId: sealed.key.arn,
     ciphertextBlob: sealed.bytes,

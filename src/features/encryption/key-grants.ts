@@ -5,7 +5,6 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { coversLevel } from "../../core/access/grant-policy.ts";
 import { keyPrefix } from "../../core/access/grant-scope.ts";
-import { keyArn } from "../../core/keys/key-name.ts";
 import { mayDo } from "../../core/keys/key-states.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
 import { displayName, holderName, needHolder } from "../../core/services/access/holder-names.ts";
@@ -55,7 +54,6 @@ export const putKeyGrant: Handler<"PutKeyGrant"> = async (call, request) => {
     return { key: found, to: holder.name, grant: added };
   });
   const { id: keyId } = key;
-  call.subject.key = { arn: keyArn(deps.identity, keyId) };
   const name = holderName(call, request.holder);
   const isBlocked =
     mayCall(call, name, level === "decrypt" ? "Decrypt" : "Encrypt", keyId) === false;
@@ -81,7 +79,6 @@ export const deleteKeyGrant: Handler<"DeleteKeyGrant"> = async (call, request) =
     if (removeKeyGrants(records, holder, id).length > 0) return id;
     throw refuseCall("kms_grant_not_found", { holder, keyId: request.keyId });
   });
-  call.subject.key = { arn: keyArn(call.deps.identity, keyId) };
   return { warnings: warnIfStillDecrypts(call, holder, keyId) };
 };
 

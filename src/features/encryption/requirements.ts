@@ -73,7 +73,7 @@ function toDecrypt(scope: Scope, request: PartialRequest<"Decrypt">): readonly P
   return [toUse(scope, sourceOf(scope, ciphertextBlob, keyId), keyId, { context })];
 }
 
-function* toReEncrypt(scope: Scope, request: PartialRequest<"ReEncrypt">): Generator<Permission> {
+function toReEncrypt(scope: Scope, request: PartialRequest<"ReEncrypt">): readonly Permission[] {
   const { ciphertextBlob, sourceKeyId, destinationKeyId } = request;
   const before = parseContext(request.sourceEncryptionContext);
   const after = parseContext(request.destinationEncryptionContext);
@@ -81,10 +81,10 @@ function* toReEncrypt(scope: Scope, request: PartialRequest<"ReEncrypt">): Gener
   const destination =
     destinationKeyId === undefined ? undefined : resourceOf(scope, destinationKeyId);
   const isOnSameKey = source?.arn === destination?.arn;
-  yield toUse(scope, source, sourceKeyId, { context: before, isOnSameKey });
-  if (destination === undefined) return;
-  const permission = toUse(scope, destination, destinationKeyId, { context: after, isOnSameKey });
-  yield { ...permission, action: "kms:ReEncryptTo" };
+  const from = toUse(scope, source, sourceKeyId, { context: before, isOnSameKey });
+  if (destination === undefined) return [from];
+  const to = toUse(scope, destination, destinationKeyId, { context: after, isOnSameKey });
+  return [from, { ...to, action: "kms:ReEncryptTo" }];
 }
 
 /**

@@ -7,7 +7,7 @@ import type { AuditEvent } from "../../core/audit/audit-event.ts";
 import { recordLines } from "../../core/audit/chain.ts";
 import { expandRecord } from "../../core/audit/source-records.ts";
 import { SupersededRecords } from "../../core/audit/superseded-records.ts";
-import { auditMatcher, eventLine, plainAction } from "../../contract/audit-search.ts";
+import { auditMatcher, eventLine, plainAction, warnOfAlias } from "../../contract/audit-search.ts";
 import type {
   SearchAuditOrder,
   FollowAuditOrder,
@@ -54,6 +54,8 @@ export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
     progress.advance();
   }
   if (order.action !== undefined) warnIfAbsent(order.action, actions);
+  const ofAlias = warnOfAlias(order);
+  if (ofAlias !== undefined) printErr(`Warning: ${ofAlias}\n`);
   for (const message of missing) printErr(`Warning: Incomplete result. ${message}\n`);
   const left = count - found.length;
   return {

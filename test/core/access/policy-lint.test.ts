@@ -46,6 +46,23 @@ describe("the policy linter", () => {
       { Action: "kms:DeleteAlias", Resource: undefined, NotResource: "arn:aws:kms:*:*:alias/*" },
       /^MissingAlias: .*$/,
     ],
+    [
+      { Action: "kms:Encrypt", Resource: "arn:aws:kms:*:*:alias/sops" },
+      /^AliasAsKey: .*kms:ResourceAliases\.$/,
+    ],
+    [
+      { Effect: "Deny", Action: "kms:*", Resource: "arn:aws:kms:*:*:alias/sops" },
+      /^AliasAsKey: .*$/,
+    ],
+    [{ Action: "kms:Encrypt", Resource: [keys, "arn:aws:kms:*:*:alias/sops"] }, /^AliasAsKey: .*$/],
+    [
+      { Action: "kms:*", Resource: undefined, NotResource: "arn:aws:kms:*:*:alias/sops" },
+      /^AliasAsKey: .*$/,
+    ],
+    [
+      { Condition: { StringEquals: { "secretsmanager:KmsKeyArn": "alias/sops" } } },
+      /^AliasAsKey: .*$/,
+    ],
     [{ Action: "holdfast:whoami" }, /^NoEffect: .*every authenticated caller.*$/],
     [{ Action: "holdfast:Status", Effect: "Deny" }, /^NoEffect: .*every authenticated caller.*$/],
     [
@@ -111,6 +128,13 @@ describe("the policy linter", () => {
     );
 
     assert.equal(findings, "");
+  });
+
+  it("accepts the ARN of an alias in a statement that manages aliases", () => {
+    const alias = "arn:aws:kms:*:*:alias/sops";
+
+    assert.equal(lint({ ...reads, Action: "kms:*", Resource: [keys, alias] }), "");
+    assert.equal(lint({ ...reads, Action: "kms:*Alias", Resource: alias }), "");
   });
 
   it("accepts kms:Decrypt in a policy that reads no secret", () => {

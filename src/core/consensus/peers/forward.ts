@@ -116,6 +116,8 @@ async function send(
 function decodeSubject(reply: HandOverReply): ForwardedResponse["subject"] {
   const secret = reply.secretArn ?? undefined;
   const key = typeof reply.keyArn === "string" ? { arn: reply.keyArn } : undefined;
+  const secondKey =
+    typeof reply.secondKeyArn === "string" ? { arn: reply.secondKeyArn } : undefined;
   const grantsAccessTo = reply.grantsAccessTo ?? undefined;
   const reads = unlessEmpty(reply.reads)?.map(({ arn, versionId }) => ({
     arn: arn ?? "",
@@ -132,6 +134,7 @@ function decodeSubject(reply: HandOverReply): ForwardedResponse["subject"] {
     secret,
     grantsAccessTo,
     ...(key && { key }),
+    ...(secondKey && { secondKey }),
     ...(reads && { reads }),
     ...(protection && { protection }),
   };

@@ -330,6 +330,7 @@ function replyOf(response: ForwardedResponse): HandOverReply {
   const subject = {
     secretArn: response.subject?.secret,
     keyArn: response.subject?.key?.arn,
+    secondKeyArn: response.subject?.secondKey?.arn,
     grantsAccessTo: response.subject?.grantsAccessTo,
     reads: [...(response.subject?.reads ?? [])],
     overriddenEnvironments: [...(response.subject?.protection?.overriddenEnvironments ?? [])],

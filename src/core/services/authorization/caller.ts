@@ -47,10 +47,10 @@ export interface Caller extends Origin {
 export interface RequestSubject {
   /** The ARN of the first existing secret that the requirements name. */
   secret?: string | undefined;
-  /** The key that an application uses directly. For ReEncrypt, the one that decrypts. */
+  /** The key that a call of KMS is about. For ReEncrypt, it is the key that decrypts. */
   key?: AuditedKey | undefined;
-  /** For ReEncrypt: the key that encrypts. */
-  destinationKey?: AuditedKey | undefined;
+  /** The key with which ReEncrypt encrypts, or from which UpdateAlias takes the alias. */
+  secondKey?: AuditedKey | undefined;
   /** Whose permissions the request may increase: an entity's ID, or `*` for the whole region. */
   grantsAccessTo?: string | undefined;
   /** The versions that were read for an environment. Each is audited and rate-limited as a read. */
@@ -65,7 +65,7 @@ export interface RequestSubject {
 
 export interface AuditedKey {
   readonly arn: string;
-  /** Absent if the request failed before it used a version. */
+  /** Present only if the request has encrypted or decrypted. */
   readonly versionId?: string | undefined;
 }
 

@@ -28,8 +28,10 @@ export interface Resource {
   readonly keptTags?: SecretRecord["tags"];
   /** The request creates the resource, so the request's tags count as the resource's. */
   readonly isNew?: true;
-  /** A KMS key, whose policy must allow the caller. */
-  readonly key?: Pick<Key, "policy" | "policyPrincipals" | "tags" | "aliases"> | undefined;
+  /** A KMS key, whose policy must allow the caller. A key that is being created has no ID yet. */
+  readonly key?:
+    | (Pick<Key, "policy" | "policyPrincipals" | "tags" | "aliases"> & { readonly id?: string })
+    | undefined;
   /** For `AssumeRole`: the role, whose trust policy must allow the caller. */
   readonly role?: Pick<PrincipalRecord, "trustPolicy" | "trusted" | "tags"> | undefined;
   /** A principal, policy or provider that is being administered. It has tags, and no policy. */

@@ -3,10 +3,10 @@
 import { changeNoted } from "../regions/access-changes.ts";
 import { refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import type { Key } from "../../../generated/record-types.ts";
-import { aliasArn, checkNewAlias } from "../../keys/key-name.ts";
+import { aliasArn, checkNewAlias, keyArn } from "../../keys/key-name.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { type PlannedRecords } from "../change-records.ts";
-import type { Handler } from "../operation-call.ts";
+import type { AuthorizedCall, Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import type { ServiceDeps } from "../deps.ts";
 import {
@@ -73,7 +73,7 @@ export const listAliases: Handler<"ListAliases"> = async (call, request) => {
   const found =
     keyId === undefined
       ? await allAliases(deps, after, limit + 1)
-      : aliasesOfKey(deps, keyId).filter(({ aliasName }) => aliasName > (after ?? ""));
+      : aliasesOfKey(call, keyId).filter(({ aliasName }) => aliasName > (after ?? ""));
   const aliases = found
     .slice(0, limit)
     .map((entry) => ({ ...entry, aliasArn: aliasArn(deps.identity, entry.aliasName) }));
@@ -101,9 +101,11 @@ async function allAliases(
   return [{ aliasName: defaultKeyAlias, targetKeyId: defaultKey(keySearch(deps)).id }, ...others];
 }
 
-function aliasesOfKey(deps: ServiceDeps, keyId: string): readonly AliasEntry[] {
+/** The call is authorized on no resource, so its key is noted for the audit record here. */
+function aliasesOfKey({ deps, subject }: AuthorizedCall, keyId: string): readonly AliasEntry[] {
   const key = findKey(keySearch(deps), keyId);
   if (key === undefined) throw noSuchKey(deps, keyId);
+  subject.key = { arn: keyArn(deps.identity, key.id) };
   return key.aliases.map((aliasName) => ({ aliasName, targetKeyId: key.id }));
 }
 

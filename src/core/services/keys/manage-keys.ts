@@ -54,6 +54,7 @@ export const createKey: Handler<"CreateKey"> = async (call, request) => {
     deps.extensions.applicationKeys[0]?.planCreation({ key: named, records, now: createdAt });
     return named;
   });
+  call.subject.key = { arn: keyArn(identity, key.id) };
   return { keyMetadata: keyView(deps, key) };
 };
 

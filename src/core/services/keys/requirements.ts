@@ -36,15 +36,16 @@ function onAlias(scope: Scope, alias: string): Permission {
 }
 
 /** Needs permission on the alias, on its target key, and on the key that has it now. */
-function* changeAlias(
+function changeAlias(
   scope: Scope,
   { aliasName, targetKeyId }: { readonly aliasName?: string; readonly targetKeyId?: string },
-): Generator<Permission> {
-  if (aliasName !== undefined) yield onAlias(scope, aliasName);
-  if (targetKeyId !== undefined || aliasName === undefined) yield onKey(scope, targetKeyId);
-  if (aliasName === undefined || scope.operation === "CreateAlias") return;
+): readonly Permission[] {
+  if (aliasName === undefined) return [onKey(scope, targetKeyId)];
+  const permissions = [onAlias(scope, aliasName)];
+  if (targetKeyId !== undefined) permissions.push(onKey(scope, targetKeyId));
+  if (scope.operation === "CreateAlias") return permissions;
   const holder = holderOf({ ...keySearch(scope.deps), records: scope.records }, aliasName);
-  yield own(scope, keyResource(scope.deps.identity, aliasName, holder));
+  return [...permissions, own(scope, keyResource(scope.deps.identity, aliasName, holder))];
 }
 
 /** The new key has no ID yet, so it is authorized as `key/*`. */

@@ -12,6 +12,9 @@ import { summarizeEvent, type AuditFilter } from "../../../contract/audit-search
 import { describeGap } from "../../../contract/audit-gaps.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { tokenIdOr } from "../../../contract/token-text.ts";
+import { supports } from "../../machine/feature-level.ts";
+import type { ServiceDeps } from "../deps.ts";
+import { findKey, keySearch } from "../keys/find-key.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { auditHeads, lostLogs } from "./lost-logs.ts";
@@ -51,7 +54,13 @@ export const searchAudit: Handler<"SearchAudit"> = async (call, request) => {
 
   const sources: Source[] = [];
   const missing: (readonly [NodeId, MissingReason])[] = [];
-  const scan = { filter, maxRecords, maxScannedBytes, maxMs: memberWaitMs(call) / 2 };
+  const keyId = findSearchedKey(call.deps, request.secret);
+  const scan = {
+    filter: { ...filter, keyId },
+    maxRecords,
+    maxScannedBytes,
+    maxMs: memberWaitMs(call) / 2,
+  };
   const results = position.map(async ([nodeId, from]) => {
     if (typeof from === "string") return [nodeId, from] as const;
     return [nodeId, await queryMember(call, nodeId, "ScanAudit", { ...scan, from })] as const;
@@ -68,6 +77,7 @@ export const searchAudit: Handler<"SearchAudit"> = async (call, request) => {
   });
   return {
     ...page,
+    keyId,
     nextToken: next.length === 0 ? undefined : sealPosition(call, listing, [...next, ...missing]),
     missingNodes: missing.map((each) => missingNode(...each)),
     lostLogs: (await lostLogs(call, await auditHeads(call), request.since ?? 0)).map(
@@ -79,6 +89,12 @@ export const searchAudit: Handler<"SearchAudit"> = async (call, request) => {
     ),
   };
 };
+
+/** A member of an earlier release would leave out the key's records without saying so. */
+function findSearchedKey(deps: ServiceDeps, named: string | undefined): string | undefined {
+  if (named === undefined || !supports(deps.group.view, "keySearch")) return undefined;
+  return findKey(keySearch(deps), named)?.id;
+}
 
 function filterOf(request: RequestOf<"SearchAudit">): AuditFilter {
   const { secret, secretName, action, outcome } = request;

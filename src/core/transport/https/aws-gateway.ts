@@ -113,6 +113,7 @@ export class AwsGateway {
       accessKeyId: accessKeyIdForm.exec(headers.authorization ?? "")?.[1],
       deadline: Infinity,
       duringMove: "wait",
+      errors: protocol.errors,
     });
     await this.#withOthers();
     let result: AwsResponse;

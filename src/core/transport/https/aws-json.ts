@@ -6,7 +6,7 @@ import type {
   ServerResponse,
 } from "node:http";
 import { malformedHead } from "../../api/auth/sigv4.ts";
-import type { ApiRequest } from "../../api/api-request.ts";
+import type { ApiErrors, ApiRequest } from "../../api/api-request.ts";
 import { internalError, wireStatus, type WireStatus } from "../../api/wire-status.ts";
 import { decodeRequest, responseText } from "../../../contract/codec.ts";
 import { describeRefusal, refuseCall, type Refusal } from "../../../contract/errors/errors.ts";
@@ -44,6 +44,8 @@ export interface AwsProtocol {
   readonly decodeUnsigned?: (body: Uint8Array) => DecodedCall | undefined;
   /** An undefined `refusal` means an internal error, which reveals nothing. */
   encodeError(refusal: Refusal | undefined, requestId: string): AwsResponse;
+  /** Present if the audit log must record the API's own names of errors. */
+  readonly errors?: ApiErrors;
 }
 
 const awsJson = "application/x-amz-json-1.1";

@@ -1,4 +1,5 @@
 // The calls of AWS KMS, each translated to one operation of the Keys or the Encryption service.
+import type { ApiErrors } from "../../api/api-request.ts";
 import { internalError, wireStatus } from "../../api/wire-status.ts";
 import { requestFromJson, responseText } from "../../../contract/codec.ts";
 import {
@@ -166,14 +167,15 @@ export const kmsProtocol: AwsProtocol = {
     };
   },
   encodeError,
+  errors: { describe: describeError, checkResponse: requireExisting },
 };
 
+function requireExisting({ keyMetadata: key }: ResponseOf<"DescribeKey">): void {
+  if (key === undefined || exists(key)) return;
+  throw refuseCall("kms_key_state", { keyId: key.keyId ?? "", state: "Destroyed" });
+}
+
 function encode(translation: Translation, response: object, json: Json): AwsResponse {
-  const { keyMetadata: key }: ResponseOf<"DescribeKey"> = response;
-  if (key !== undefined && !exists(key)) {
-    const facts = { keyId: key.keyId ?? "", state: "Destroyed" } as const;
-    return encodeError({ code: "kms_key_state", facts });
-  }
   const body = translation.response?.(response, json) ?? {};
   return { http: 200, body: typeof body === "string" ? body : JSON.stringify(body) };
 }
@@ -287,13 +289,18 @@ const exceptionsOfStates: Readonly<Record<string, string>> = {
 };
 
 function encodeError(refusal: Refusal | undefined): AwsResponse {
+  const { http } = refusal === undefined ? internalError : wireStatus[refusal.code];
+  const { exception, message } = describeError(refusal);
+  return { http, body: JSON.stringify({ __type: exception, message }) };
+}
+
+function describeError(refusal: Refusal | undefined): ReturnType<ApiErrors["describe"]> {
   const { awsType, http } = refusal === undefined ? internalError : wireStatus[refusal.code];
   const own = refusal && exceptionOf(refusal);
-  const __type = own ?? (http === 500 ? "KMSInternalException" : awsType);
+  const exception = own ?? (http === 500 ? "KMSInternalException" : awsType);
   const text = refusal === undefined ? internalErrorMessage : describeRefusal(refusal);
   // Keys and secrets share their errors about tags.
-  const message = own === "TagException" ? text.replace("secret", "key") : text;
-  return { http, body: JSON.stringify({ __type, message }) };
+  return { exception, message: own === "TagException" ? text.replace("secret", "key") : text };
 }
 
 function exceptionOf(refusal: Refusal): string | undefined {

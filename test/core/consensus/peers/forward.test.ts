@@ -36,4 +36,15 @@ describe("the response to a forwarded request", () => {
       assert.deepEqual(response.subject?.[field], value);
     });
   }
+
+  it("carries both keys of a subject", async () => {
+    const { id } = await region.leader();
+    const [, follower] = [...region.running].find(([other]) => other !== id) ?? assert.fail();
+    const subject = { key: { arn: "key/1" }, secondKey: { arn: "key/2" } };
+    region.onForwarded = (_, { body }) => Promise.resolve({ ok: true, body, subject });
+
+    const response = await follower.forward({ ...request, ...soon() });
+
+    assert.deepEqual(response.subject?.secondKey, subject.secondKey);
+  });
 });
