@@ -14,6 +14,7 @@ import { maxCacheBytes, type ReadCache } from "../../../src/features/environment
 import { callOn } from "../../core/services/access/known-user.ts";
 import { administrator, assertRefused, callerOf } from "../../core/services/service-node.ts";
 import { SetClock } from "../../support/set-clock.ts";
+import { until } from "../../support/waiting.ts";
 import { outcomeOf } from "../replication/protected-fleet.ts";
 import { duringListing, openShop, put, times, type Shop } from "./shop.ts";
 
@@ -42,10 +43,12 @@ describe("the cache of environments", () => {
   it("does not retain the call that filled it", async () => {
     const caller = new WeakRef(callerOf(shop.clock));
     await read(caller.deref());
-    await nextTurn();
     setFlagsFromString("--expose-gc");
-    runInNewContext("gc()");
-    assert.equal(caller.deref(), undefined);
+    // V8's background compiler can hold an object for a while, so one collection may not be enough.
+    await until("the call is collected", () => {
+      runInNewContext("gc()");
+      return caller.deref() === undefined;
+    });
   });
 
   it("evicts old entries at its limit, and rejects an oversized one", () => {
