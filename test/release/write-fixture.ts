@@ -64,7 +64,7 @@ import { until } from "../support/waiting.ts";
 import { detached } from "../support/detached-keys.ts";
 
 const [target = ""] = process.argv.slice(2);
-const version = basename(target) as keyof typeof writers;
+const version = basename(target);
 const released = await (version in releases
   ? releasedBuild(version as Version)
   : buildIn(packageFolder()));
@@ -84,7 +84,7 @@ const writers = {
   "0.7.0": () => writeNodeWithStandby(writeLevel17),
   "0.8.0": () => writeNodeWithStandby(writeLevel18),
 };
-keep("observed.json", JSON.stringify(await writers[version]()));
+keep("observed.json", JSON.stringify(await writers[version as keyof typeof writers]()));
 
 async function writeLinkedRegions(): Promise<object> {
   const regions = [primaryRegion, replicaRegion];

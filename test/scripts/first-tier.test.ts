@@ -1,4 +1,5 @@
-// `npm test` and `npm run lint` with the real scripts and Mocha, in a small project whose build and checks are stubs.
+// `npm test` and `npm run lint` with the real scripts and Mocha, in a small project whose build and
+// checks are stubs.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// Many seeds a run. A failure names its seed; `SEED=10 npm run test:file FILE` plays that one alone.
+// Many seeds a run. A failure names its seed, and `SEED=10` in the environment plays only that one.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { CoreSimulation } from "./core-simulation.ts";
