@@ -26,6 +26,7 @@ import {
   type Permission,
 } from "../../core/services/requirements.ts";
 import { environmentOf, lookUpSecret } from "../../core/services/secrets/find-secret.ts";
+import { requireSealedValue } from "../../core/services/keys/stored-value.ts";
 import { openStored } from "../../core/services/secrets/read-secret.ts";
 import { secretResource } from "../../core/services/secrets/requirements.ts";
 
@@ -95,9 +96,8 @@ export function decryptVersion(
   call: OperationCall,
   secret: SecretRecord,
   versionId: string,
-  stored = call.deps.group.view.sealedValue(secret.name, versionId),
+  stored = requireSealedValue(call.deps.group.view, secret, versionId),
 ): Content {
-  assert(stored !== undefined, "a version has a value");
   using plaintext = openStored(call, { secret, versionId, stored });
   return contentOf(plaintext.reveal());
 }

@@ -140,7 +140,7 @@ export class Sources {
     const { name, arn } = captured;
     const known = this.#opened.get(`${versionId} ${name}`);
     if (known !== undefined) return known;
-    // Use the present record, because the data key may have been rewrapped since the snapshot.
+    // The secret may have been purged or replaced since the snapshot.
     const secret = this.#call.deps.group.view.secret(name);
     if (secret?.arn !== arn || !secret.versions.has(versionId)) {
       throw refuseCall("records_changed", {});

@@ -7,7 +7,6 @@ import { supports } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { keyIdOf } from "../../core/secrets/data-keys.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
-import type { SecretRecord } from "../../core/secrets/secret.ts";
 import {
   BackgroundJob,
   jobCall,
@@ -60,12 +59,12 @@ export function startRecordingStolenValues(deps: ServiceJobDeps): BackgroundJob 
       const { at = 0, region } = keyReplacement(group.view) ?? {};
       const secrets =
         left?.id === id
-          ? [...left.names].flatMap((name) => group.view.secret(name) ?? [])
+          ? Array.from(left.names, (name) => ({ name }))
           : sharedSecrets(group.view, hasStoredValue);
       const [writes, names] = [[] as RecordWrite[], new Set<string>()];
-      for await (const secret of secrets) {
+      for await (const { name } of secrets) {
         if (!job.mayGoOn()) return maxIntervalMs;
-        if (wasRevealed(group.view, secret)) writes.push(...writesFor(services, secret, names));
+        writes.push(...writesFor(services, name, names));
         if (writes.length >= writesPerEntry) await recordExposed(jobCall(deps), writes.splice(0));
       }
       await recordExposed(jobCall(deps), writes);
@@ -82,8 +81,13 @@ export function startRecordingStolenValues(deps: ServiceJobDeps): BackgroundJob 
   return job;
 }
 
-/** Adds the secret to `blocked` if one of its stolen values is under a disabled key. */
-function writesFor(deps: ServiceDeps, secret: SecretRecord, blocked: Set<string>): RecordWrite[] {
+/**
+ * Adds the secret to `blocked` if one of its stolen values is under a disabled key. The record is
+ * read here, so that it lists the versions and keys of the state in which the values are opened.
+ */
+function writesFor(deps: ServiceDeps, name: string, blocked: Set<string>): RecordWrite[] {
+  const secret = deps.group.view.secret(name, "once");
+  if (secret === undefined || !wasRevealed(deps.group.view, secret)) return [];
   const at = keyReplacement(deps.group.view)?.at ?? 0;
   return [...secret.versions].flatMap(([versionId, { createdAt: writtenAt, keyRef }]) => {
     try {

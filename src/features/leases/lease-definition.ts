@@ -6,8 +6,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { parseLeaseVersion, type LeaseVersion, leaseService } from "../../contract/leases.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
-import { decryptingMaterial } from "../../core/services/keys/key-material-of.ts";
-import { keySearch } from "../../core/services/keys/find-key.ts";
+import { decryptValue } from "../../core/services/keys/stored-value.ts";
 import { owningServiceOf } from "../../core/secrets/owning-service.ts";
 
 export interface LeaseDefinition {
@@ -40,13 +39,12 @@ export function currentPeriod(secret: SecretRecord): LeaseVersion {
 
 /** `masterarn` is returned as an ARN of this region. Throws `decryption_failed`. */
 export function definitionOf(deps: ServiceDeps, secret: SecretRecord): LeaseDefinition {
-  const { name, arn, labels, versions } = secret;
+  const { name, arn, labels } = secret;
   const versionId = labels.get(currentLabel) ?? "";
   const stored = deps.group.view.sealedValue(name, versionId);
   if (stored === undefined || !isLeased(secret)) throw refuseCall("secret_not_leased", {});
-  const keyring = requireKeyring(deps.keys);
-  const under = decryptingMaterial(keySearch(deps), keyring, versions.get(versionId)?.keyRef ?? "");
-  using plaintext = keyring.openValue({ arn, versionId, kind: stored.kind }, stored, under);
+  const call = { deps, keyring: requireKeyring(deps.keys) };
+  using plaintext = decryptValue(call, { arn, versionId, kind: stored.kind }, stored);
   const definition = JSON.parse(textOf(plaintext.reveal()) ?? "") as LeaseDefinition;
   const { masterarn } = definition;
   const local = arnIn(masterarn, secretRegionIn(masterarn) ?? "", deps.identity.region);

@@ -70,7 +70,10 @@ export async function findRemainingCopies(
 ): Promise<readonly JudgedFinding[]> {
   const { call, login } = subject;
   const rotated = describeRotated(call, login, functionArn);
-  if (rotated === undefined) return [];
+  if (rotated === undefined) {
+    const isUnread = valueOf(call.deps, login, login.labels.get(currentLabel)) === undefined;
+    return isUnread ? [gapFinding("the secret's own value could not be decrypted")] : [];
+  }
   // Without this check, a caller could store a guess of the password and see it reported as a copy.
   if (!mayRead(call, login)) return [gapFinding("you may not read the secret")];
   return new CopySearch(subject, rotated).run(candidates);

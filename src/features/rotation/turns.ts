@@ -1,12 +1,12 @@
 // Limits concurrent rotations for each host, so that an unresponsive server does not block the
 // rest.
-import { assert } from "../../base/assert.ts";
 import { textOf } from "../../base/bytes.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { functionAddress, type FunctionRules } from "../../core/services/outbound-hosts.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { findRotationFunction, type FunctionPlace } from "./operations/rotation-functions.ts";
+import { requireSealedValue } from "../../core/services/keys/stored-value.ts";
 import { openStored } from "../../core/services/secrets/read-secret.ts";
 import { parseMembers, textAt } from "./functions/login.ts";
 import { RotationError } from "./functions/rotation-function.ts";
@@ -82,9 +82,8 @@ function functionHost(place: FunctionPlace, rules: FunctionRules): string | unde
 function hostOf(call: OperationCall, secret: SecretRecord): string | undefined {
   const versionId = secret.labels.get(currentLabel);
   if (versionId === undefined) return undefined;
-  const stored = call.deps.group.view.sealedValue(secret.name, versionId);
-  assert(stored !== undefined, "a version has a value");
   try {
+    const stored = requireSealedValue(call.deps.group.view, secret, versionId);
     using plaintext = openStored(call, { secret, versionId, stored });
     const members = parseMembers(textOf(plaintext.reveal()) ?? "");
     const endpoint = textAt(members, "token_endpoint") ?? "";

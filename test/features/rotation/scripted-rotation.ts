@@ -7,6 +7,7 @@ import { RotationScheduler } from "../../../src/features/rotation/rotation-sched
 import type { RotationEvent, RotationHost } from "../../../src/features/rotation/run-rotation.ts";
 import type { RotationRun, RotationStep } from "../../../src/core/secrets/rotation.ts";
 import type { DraftOf } from "../../../src/contract/operations.ts";
+import type { BackgroundJob } from "../../../src/core/services/background-job.ts";
 import { nodeCaller } from "../../../src/core/services/node-caller.ts";
 import {
   assertRefused,
@@ -97,6 +98,7 @@ export class RotatingNode {
   readonly internal: unknown[] = [];
   readonly upkeep: RotationScheduler;
   readonly node: ServiceNode;
+  readonly #jobs: BackgroundJob[] = [];
   readonly #target: ScriptedTarget;
   #tokens = 100;
 
@@ -112,6 +114,7 @@ export class RotatingNode {
       caller: (options) => nodeCaller(node.parts, nodeId("n1"), options),
       functionAt,
       later: this.timers.later,
+      jobs: this.#jobs,
       onEvent: (event) => this.events.push(event),
       onInternalError: (error) => this.internal.push(error),
       onFatal: (error) => this.fatal.push(error),
@@ -145,6 +148,15 @@ export class RotatingNode {
     this.node.clock.advance(ms);
     await this.timers.run(20);
     await this.settle();
+  }
+
+  /** Like `after`, and also waits for the search for objections, however many turns it takes. */
+  async surveyAfter(ms: number): Promise<void> {
+    const job = this.#jobs.find(({ status }) => status.name === "objections");
+    assert.ok(job);
+    const before = job.status;
+    await this.after(ms);
+    while (job.status === before) await new Promise((resolve) => setImmediate(resolve));
   }
 
   /** Asks for a rotation of `db`, unless told otherwise; gives its version. */

@@ -6,10 +6,10 @@ import { RefusedError } from "../../../contract/errors/errors.ts";
 import { isDescription, suggestsCredential } from "../../../contract/obvious-settings.ts";
 import { markIn, sensitivityOf } from "../../../contract/sensitive.ts";
 import { minSharedBytes, partsOf, type Part } from "../../../contract/value-parts.ts";
+import { OpenError } from "../../crypto/open-error.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { requireKeyring, type ServiceDeps } from "../deps.ts";
-import { keySearch } from "../keys/find-key.ts";
-import { decryptingMaterial } from "../keys/key-material-of.ts";
+import { decryptValue, requireStillStored } from "../keys/stored-value.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { isMet, required } from "../requirements.ts";
 import { secretRequirements } from "../secrets/requirements.ts";
@@ -81,18 +81,30 @@ export function fieldOrVariable(secretName: string, { field }: Part): string {
   return field ?? secretName.slice(secretName.lastIndexOf("/") + 1);
 }
 
-/** Throws `decryption_failed` if the version's key is disabled or destroyed. */
+/**
+ * The record may have been read before an `await`. Throws `records_changed` if the version has been
+ * removed since, and `decryption_failed` if its key is disabled or destroyed. Any other failure to
+ * decrypt is corruption.
+ */
 export function openVersion(
   deps: ServiceDeps,
   secret: SecretRecord,
   versionId: string,
 ): Plaintext | undefined {
-  const version = secret.versions.get(versionId);
-  const stored = version && deps.group.view.sealedValue(secret.name, versionId, "once");
-  if (version === undefined || stored === undefined) return undefined;
-  const keyring = requireKeyring(deps.keys);
-  const under = decryptingMaterial(keySearch(deps), keyring, version.keyRef);
-  return keyring.openValueOnce({ arn: secret.arn, versionId, kind: stored.kind }, stored, under);
+  if (!secret.versions.has(versionId)) return undefined;
+  const { view } = deps.group;
+  const stored = view.sealedValue(secret.name, versionId, "once");
+  if (stored === undefined) {
+    requireStillStored(view, secret, versionId);
+    return undefined;
+  }
+  const home = { arn: secret.arn, versionId, kind: stored.kind };
+  try {
+    return decryptValue({ deps, keyring: requireKeyring(deps.keys) }, home, stored, "once");
+  } catch (error) {
+    if (error instanceof OpenError) requireStillStored(view, secret, versionId);
+    throw error;
+  }
 }
 
 export interface OpenedValue {
@@ -101,7 +113,10 @@ export interface OpenedValue {
   readonly parts: readonly StoredPart[];
 }
 
-/** A version that does not exist has no parts. Undefined if it cannot be decrypted. */
+/**
+ * A version that the record does not list has no parts. Returns undefined if the value could not be
+ * examined, because its key is unusable or the version has just been removed.
+ */
 export function valueOf(
   deps: ServiceDeps,
   secret: SecretRecord,
@@ -112,9 +127,8 @@ export function valueOf(
     if (opened === undefined) return { text: undefined, parts: [] };
     return { text: textOf(opened.reveal()), parts: partsIn(secret, opened.reveal()) };
   } catch (error) {
-    if (error instanceof RefusedError && error.refusal.code === "decryption_failed") {
-      return undefined;
-    }
+    const code = error instanceof RefusedError ? error.refusal.code : undefined;
+    if (code === "decryption_failed" || code === "records_changed") return undefined;
     throw error;
   }
 }

@@ -3,6 +3,7 @@
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import { OpenError } from "../../crypto/open-error.ts";
+import { keyRefOf } from "../../crypto/sealed-blob.ts";
 import type { Key } from "../../../generated/record-types.ts";
 import { mayDo } from "../../keys/key-states.ts";
 import { keyIdOf, markOf, type RewrappedDataKey } from "../../secrets/data-keys.ts";
@@ -49,11 +50,15 @@ export function sealingMaterial(
   return newestMaterial(key);
 }
 
+export interface DecryptingCall extends Pick<OperationCall, "keyring"> {
+  readonly deps: Pick<OperationCall["deps"], "group" | "identity">;
+}
+
 /**
  * The material that decrypts a value under `keyRef`; undefined for the initial default key. Throws
  * `decryption_failed` for a key that is not enabled or is gone.
  */
-export function openingMaterial(call: OperationCall, keyRef: string): SealedMaterial | undefined {
+export function openingMaterial(call: DecryptingCall, keyRef: string): SealedMaterial | undefined {
   const { keyring, deps } = call;
   if (keyring.isFirst(keyRef)) return undefined;
   const search = keySearch(deps);
@@ -106,7 +111,7 @@ export function movedDataKeys(
     const keyRef = secret.versions.get(versionId)?.keyRef;
     if (keyRef === undefined || keyIdOf(keyRef) === target.id) return [];
     const source = keyWithId(search, keyIdOf(keyRef));
-    return source?.state === "Destroyed" ? [] : [{ secret, versionId, keyRef, source }];
+    return source?.state === "Destroyed" ? [] : [{ secret, versionId, source }];
   });
   const permissions = moves.flatMap(({ versionId, source }) => [
     ...keyUse(call, target, ["Encrypt"], { arn: secret.arn, versionId }),
@@ -118,19 +123,18 @@ export function movedDataKeys(
 interface SealedVersion {
   readonly secret: SecretRecord;
   readonly versionId: VersionId;
-  readonly keyRef: string;
 }
 
 function rewrapped(
   call: OperationCall,
-  { secret: { name, arn }, versionId, keyRef }: SealedVersion,
+  { secret: { name, arn }, versionId }: SealedVersion,
   to: SealedMaterial,
 ): RewrappedDataKey | undefined {
-  const from = openingMaterial(call, keyRef);
   const stored = call.deps.group.view.sealedValue(name, versionId);
   if (stored === undefined) return undefined;
   const { sealedDataKey } = stored;
   try {
+    const from = openingMaterial(call, keyRefOf(sealedDataKey));
     const sealed = call.keyring.rewrapDataKey({ arn, versionId }, sealedDataKey, { from, to });
     return { versionId, ...sealed, replaces: markOf(sealedDataKey) };
   } catch (cause) {

@@ -13,7 +13,7 @@ import { assert } from "../../../base/assert.ts";
 import type { Plaintext } from "../../../base/plaintext.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import { chooseVersion, type VersionChoice } from "../../secrets/queries/get-secret-value.ts";
-import { openingMaterial } from "../keys/key-of-secret.ts";
+import { decryptValue, requireSealedValue } from "../keys/stored-value.ts";
 import type { SealedValue, SecretRecord, VersionId } from "../../secrets/secret.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
 import { kindOf } from "../extensions.ts";
@@ -113,8 +113,7 @@ export function readVersion(
   if (!chosen.ok) throw new RefusedError(chosen.refusal);
 
   const { versionId, version, labels } = chosen.reply;
-  const stored = call.deps.group.view.sealedValue(secret.name, versionId);
-  assert(stored !== undefined, "a version has a value");
+  const stored = requireSealedValue(call.deps.group.view, secret, versionId);
   using plaintext = openStored(call, { secret, versionId, stored });
   call.deps.accessNotes.note(secret, versionId);
   const { arn, name } = secret;
@@ -142,12 +141,8 @@ export function openStored(
   call: OperationCall,
   { secret, versionId, stored }: StoredVersion,
 ): Plaintext {
-  const { arn, versions } = secret;
-  const version = versions.get(versionId);
-  assert(version !== undefined, "a value belongs to a version");
-  const under = openingMaterial(call, version.keyRef);
   try {
-    return call.keyring.openValue({ arn, versionId, kind: stored.kind }, stored, under);
+    return decryptValue(call, { arn: secret.arn, versionId, kind: stored.kind }, stored);
   } catch (cause) {
     if (!(cause instanceof OpenError)) throw cause;
     throw new RefusedError({ code: "decryption_failed", facts: {} }, { cause });

@@ -1,12 +1,11 @@
 // Reads and decrypts one orphan (an unreplicated write that was retained after a failover). These
 // functions assume that orphan-requirements.ts has authorized the call.
-import { keyRefOf } from "../../../core/crypto/sealed-blob.ts";
 import { storedOrphanId } from "./orphan-requirements.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { storedSecretArn } from "../../../base/arn.ts";
-import { openingMaterial } from "../../../core/services/keys/key-of-secret.ts";
+import { decryptValue } from "../../../core/services/keys/stored-value.ts";
 import { Plaintext } from "../../../base/plaintext.ts";
 import type { Orphan } from "../../../generated/record-types.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
@@ -32,6 +31,5 @@ export function decryptOrphan(call: OperationCall, orphan: Orphan): Plaintext {
     throw refuseCall("orphan_without_value", {});
   }
   const context = { arn: storedSecretArn(arn), versionId, kind: kindOf(orphan) };
-  const keyMaterial = openingMaterial(call, keyRefOf(sealedDataKey));
-  return call.keyring.openValue(context, { sealedValue, sealedDataKey }, keyMaterial);
+  return decryptValue(call, context, { sealedValue, sealedDataKey });
 }

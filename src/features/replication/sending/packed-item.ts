@@ -4,7 +4,6 @@ import { arnSuffix, regionOf } from "../../../base/arn.ts";
 import { RefusedError } from "../../../contract/errors/errors.ts";
 import type { Keyring, ValueHome } from "../../../core/crypto/keyring.ts";
 import { OpenError } from "../../../core/crypto/open-error.ts";
-import { keyRefOf } from "../../../core/crypto/sealed-blob.ts";
 import { isSameVersion, offerOf } from "../offered-secret.ts";
 import { keyIdOf } from "../../../core/secrets/data-keys.ts";
 import { labelledVersions } from "../../../core/secrets/labels.ts";
@@ -24,8 +23,7 @@ import type {
   VersionRecord,
 } from "../../../core/secrets/secret.ts";
 import { firstWrittenAt } from "../../../core/services/exposure/exposed-values.ts";
-import { keySearch } from "../../../core/services/keys/find-key.ts";
-import { decryptingMaterial } from "../../../core/services/keys/key-material-of.ts";
+import { decryptValue } from "../../../core/services/keys/stored-value.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";
 import { internal, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { markTo } from "../../../core/storage/codecs/placement-row.ts";
@@ -251,9 +249,8 @@ export function openedValue(
   sealed: SealedValue,
 ): Uint8Array | undefined {
   try {
-    const keyRef = keyRefOf(sealed.sealedDataKey);
-    const under = decryptingMaterial(keySearch(services), keyring, keyRef);
-    using value = keyring.openValueOnce({ arn, versionId, kind: sealed.kind }, sealed, under);
+    const home = { arn, versionId, kind: sealed.kind };
+    using value = decryptValue({ deps: services, keyring }, home, sealed, "once");
     return new Uint8Array(value.reveal());
   } catch (error) {
     if (error instanceof OpenError || error instanceof RefusedError) return undefined;

@@ -1,6 +1,5 @@
 // RotateSecret and CancelRotateSecret. They only record the requested rotation state; the engine in
 // rotation/ acts on it, on the leader.
-import { assert } from "../../../base/assert.ts";
 import { refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import type { EpochMs } from "../../../base/ids.ts";
 import {
@@ -34,6 +33,7 @@ import type { Handler, OperationCall } from "../../../core/services/operation-ca
 import type { RequestOf } from "../../../contract/operations.ts";
 import { encodePrincipal, storedPrincipal } from "../../../core/services/principal-codec.ts";
 import { sealFor } from "../../../core/services/secrets/request-value.ts";
+import { requireSealedValue } from "../../../core/services/keys/stored-value.ts";
 import { openStored } from "../../../core/services/secrets/read-secret.ts";
 import { findRotationFunction, resolveFunctionName, functionToCall } from "./rotation-functions.ts";
 import { requireNotOnHold } from "../../../core/storage/recovery-hold.ts";
@@ -192,8 +192,7 @@ function copyOfCurrent(
 ): NewVersion | undefined {
   const current = secret.labels.get(currentLabel);
   if (current === undefined) return undefined;
-  const stored = call.deps.group.view.sealedValue(secret.name, current);
-  assert(stored !== undefined, "a version has a value");
+  const stored = requireSealedValue(call.deps.group.view, secret, current);
   using plaintext = openStored(call, { secret, versionId: current, stored });
   return sealFor(call, { ...secret, versionId }, { kind: stored.kind, plaintext });
 }
