@@ -72,10 +72,23 @@ function snakeCase(text: string): string {
 export function looksGenerated(word: string): boolean {
   if (word.length < 12 || isHostName(word)) return false;
   if (/^[a-z]*(?:[A-Z][a-z]{2,14}){2,}$/.test(word)) return false;
+  if (hasFormOfOwnPassword(word)) return true;
   const isMixed = (run: string): boolean => /\d[a-z]|[a-z]\d{5}/i.test(run) && /[a-z]/i.test(run);
   return word
     .split(/[^a-z\d]/i)
     .some((run) => run.length >= 20 || (run.length >= 8 && isMixed(run)));
+}
+
+/**
+ * Rotations and leases generate passwords such as `K-p4Z.c9R_w2...`, whose punctuation may leave no
+ * long run of letters and digits. They have two characters of each class (new-password.ts in the
+ * rotation feature). So has the name `Acme-Shop_EU-2024.v12`, but that consists of plain words.
+ */
+function hasFormOfOwnPassword(word: string): boolean {
+  const hasTwo = (kind: RegExp): boolean => (word.match(kind)?.length ?? 0) >= 2;
+  if (!/^[\w.-]+$/.test(word) || ![/[A-Z]/g, /[a-z]/g, /\d/g].every(hasTwo)) return false;
+  // A name may have a longer number than a plain word does, such as a year.
+  return !isPlainWords(snakeCase(word).replaceAll(/\d+/g, "0"));
 }
 
 export function isHostName(word: string): boolean {

@@ -50,7 +50,7 @@ export function partDigest(keyring: Keyring, { bytes, scope }: StoredPart): stri
  * Its number rises when the parts or their scopes change, so that the values are recorded again.
  */
 export function recordedId(at: number): string {
-  return `parts-3 ${at}`;
+  return `parts-4 ${at}`;
 }
 
 /** The record with this ID says that the stolen names are recorded too. Release 0.6.0 kept none. */

@@ -27,7 +27,8 @@ const evenClasses = [/[A-Z]/g, /[-._]/g, /[a-z]/g, /\d/g].map(
 /**
  * A password for a database that takes each class of character in turn. Every one of a length has
  * the same counts and no word, so a server's policy that accepts one accepts all. It has at least
- * 114 bits, and is longer than usual if the secret's `passwordLength` says so.
+ * 114 bits, and is longer than usual if the secret's `passwordLength` says so. The searches for
+ * copies must recognize its form (`looksGenerated` in contract/obvious-settings.ts).
  */
 export function evenPassword({ passwordLength }: SecretMembers, entropy: Entropy): string {
   const length = Math.max(lengths.usual, lengthFrom(passwordLength ?? lengths.usual));

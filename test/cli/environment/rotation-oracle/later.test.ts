@@ -13,6 +13,7 @@ import { startNode } from "../../../../src/node/assembly.ts";
 import { loadConfiguration } from "../../../../src/node/config/config.ts";
 import { nodeDirectory } from "../../../../src/node/config/node-directory.ts";
 import { seeds } from "../../../features/environments/oracle/generator.ts";
+import { usualFiles } from "../../../features/rotation/usual-files.ts";
 import { hasReleasedCommit, releasedBuild } from "../../../release/released-build.ts";
 import { MovableClock } from "../../../support/movable-clock.ts";
 import { quietHost } from "../../../support/node-host.ts";
@@ -182,6 +183,29 @@ describe("scheduled rotations after the set-up", () => {
 
     await shop.assertLogsIn({ folder: prod, variable: "POOL_URL" });
     assert.deepEqual(await shop.check(), { exitCode: 1, objections: ["taken_back"] });
+  });
+
+  it("wait for a copy of a generated password in a file of each usual form", async () => {
+    const clock = new MovableClock();
+    await using node = await startDevNode({ clock });
+    using shop = new Shop(database, clock, node.environment);
+    await shop.create();
+    await shop.setUp(0, strategies["a single user"]);
+    await shop.passDueTime(firstPassword);
+
+    for (const [form, write] of Object.entries(usualFiles)) {
+      const password = await shop.password();
+      const name = `jobs/${form.toLowerCase()}/${form}`;
+      const account = { host: "127.0.0.1", port: database.port, user: "shop", password };
+      await node.client.createSecret({ name, secretString: write(account) });
+
+      await shop.passDueTime(password, waits);
+
+      assert.equal(await shop.password(), password, `The rotation has locked ${form} out.`);
+      assert.deepEqual(await shop.check(), { exitCode: 1, objections: [`copy ${name}`] });
+      await node.client.deleteSecret({ secretId: name, forceDeleteWithoutRecovery: true });
+      await shop.passDueTime(password);
+    }
   });
 
   for (const [strategy, flags] of Object.entries(strategies)) {

@@ -64,5 +64,5 @@ export class KeyChurn {
 /** Does what the leader's job does after a key's rotation. */
 export async function rewrapAll(node: ServiceNode): Promise<void> {
   const keyring = requireKeyring(node.parts.keys);
-  for (let isMore = true; isMore; ) isMore = await rewrapSome({ ...callOn(node), keyring });
+  for (let isMore = true; isMore;) isMore = await rewrapSome({ ...callOn(node), keyring });
 }

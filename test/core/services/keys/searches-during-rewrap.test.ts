@@ -3,7 +3,6 @@
 //
 // `SEED=n` runs one seed alone, and `SEEDS=n` so many.
 import assert from "node:assert/strict";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, it } from "mocha";
 import { RefusedError } from "../../../../src/contract/errors/errors.ts";
 import {
@@ -13,20 +12,12 @@ import {
   type PublicOperationName,
 } from "../../../../src/contract/operations.ts";
 import { hourMs } from "../../../../src/core/secrets/rotation-window.ts";
-import { changeRecords } from "../../../../src/core/services/change-records.ts";
-import { keyReplacementId } from "../../../../src/core/services/regions/revocation-records.ts";
-import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 import { exposureProblem } from "../../../../src/features/incidents/exposure-check.ts";
-import {
-  pendingRecordId,
-  startRecordingStolenValues,
-} from "../../../../src/features/incidents/record-stolen-values.ts";
+import { noteTheft, recordStolenValues } from "../../../features/incidents/recorded-theft.ts";
 import { copy, heir, scheduled, secretId } from "../../../features/rotation/scheduled-login.ts";
 import { loginWith, password } from "../../../features/rotation/stored-login.ts";
-import { SetTimers } from "../../../support/set-timers.ts";
 import { drafts } from "../access/asked-operations.ts";
-import { callOn } from "../access/known-user.ts";
-import { callerOf, token, type ServiceNode } from "../service-node.ts";
+import { token, type ServiceNode } from "../service-node.ts";
 import { KeyChurn } from "./key-churn.ts";
 
 const { SEED, SEEDS = "4" } = process.env;
@@ -56,12 +47,7 @@ async function openRegion(seed: number) {
     await node.call("UpdateSecret", request);
   }
   await put("db", "Ub58mRt1YcNe46Gs");
-  node.clock.advance(1_000);
-  await changeRecords(callOn(node), (records) => {
-    const theft = { at: node.clock.now(), formerAuditKeys: [] };
-    records.put(recordTables.keyReplacement, keyReplacementId, theft);
-  });
-  node.clock.advance(1_000);
+  await noteTheft(node);
   await put(secretId, loginWith({ sameServer: [], dbname: "shop" }));
   await put("late/COPY", "k3Jq9ZpL0vXw72Hd");
   const churn = new KeyChurn(node, keyId, seed);
@@ -97,22 +83,6 @@ async function describeSearches(node: ServiceNode): Promise<Requests> {
 function codeOf(error: unknown): string {
   if (error instanceof RefusedError) return error.refusal.code;
   throw error;
-}
-
-async function recordStolenValues(node: ServiceNode): Promise<void> {
-  const timers = new SetTimers();
-  const fatal: unknown[] = [];
-  const job = startRecordingStolenValues({
-    services: node.parts,
-    caller: () => callerOf(node.clock),
-    later: timers.later,
-    onFatal: (error) => fatal.push(error),
-  });
-  await timers.run(0);
-  while (job.status.lastSuccessAt === undefined && fatal.length === 0) await nextTurn();
-  await job.close();
-  assert.deepEqual(fatal, []);
-  assert.equal(pendingRecordId(node.group.view), undefined);
 }
 
 for (const seed of seeds) {
