@@ -152,10 +152,44 @@ describeConsole("the rotation screens", (harness) => {
     await page.getByRole("link", { name: `The rotation of ${secretId} failed.` }).click();
 
     await sql("postgres", "root", "ALTER ROLE rotated LOGIN");
-    await button(page, "Retry now").click();
+    await submitDialog(page, ["Retry now"]);
     await shown(newestRun(page), "Succeeded");
     assert.notEqual(await password(), before);
     await sql("rotated", await password());
+  });
+
+  it("asks before it retries despite an objection", async () => {
+    await sql("postgres", "root", "ALTER ROLE rotated NOLOGIN");
+    const before = await password();
+    const page = await harness.open(`/rotation/secret/${secretId}`);
+    await submitDialog(page, ["Rotate now"]);
+    await shown(page, /The rotation failed at the step/);
+    await sql("postgres", "root", "ALTER ROLE rotated LOGIN");
+    await harness.client.createSecret({ name: "orders/prod/COPY", secretString: before });
+
+    await button(page, "Retry now").click();
+
+    await shown(dialogOf(page), /orders\/prod\/COPY holds a copy/);
+    const confirm = dialogOf(page).getByRole("button", { name: "Retry now" });
+    assert.equal(await confirm.isDisabled(), true);
+    await checkAccessibility(page);
+    await dialogOf(page).getByLabel("Rotate anyway").check();
+    await confirm.click();
+    await shown(newestRun(page), "Succeeded");
+    assert.notEqual(await password(), before);
+  });
+
+  it("shows an objection in the wizard, and needs consent although the check passes", async () => {
+    const secretString = JSON.stringify({ token: "first-token" });
+    await harness.client.createSecret({ name: "orders/fields", secretString });
+    const page = await harness.open("/rotation/configure/orders/fields");
+    await choose(page, "Function", "random-value");
+    await button(page, "Next").click();
+    await button(page, "Next").click();
+
+    await shown(page, /would break every reference to a field of orders\/fields/);
+    await button(page, "Next").click();
+    await shown(page, "The check has not passed.");
   });
 
   it("does not pass a failed check without consent", async () => {

@@ -1,7 +1,8 @@
-// Starts a rotation for `secret rotate`, after it has shown the objections to that.
+// Starts or repeats a rotation for a command, after it has shown the objections to that.
 import { Option, type Command } from "commander";
 import type { HoldfastClient, RequestTo } from "../../client/client.ts";
-import { isOpenObjection } from "../../features/rotation/shared/objections.ts";
+import { concernsRetry, isOpenObjection } from "../../features/rotation/shared/objections.ts";
+import type { RotationFinding } from "../../generated/public-contract.ts";
 import { isCallError } from "../core/errors.ts";
 import { confirm, mayPrompt, yesOption } from "../core/input.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
@@ -28,6 +29,27 @@ export async function rotate(
   return reply("RotateSecretResponse", await client.rotateSecret({ ...request, requireRelinked }));
 }
 
+/** Like `rotate`, for a rotation that is waiting, has failed or was cancelled. */
+export async function retry(
+  client: HoldfastClient,
+  secretId: string,
+  self: Command,
+): Promise<Output> {
+  const check = { secretId, copiesOnly: true, objectionsOnly: true };
+  const hasObjection = await warnOfObjections(client, check, self, concernsRetry);
+  if (hasObjection && mayPrompt(self)) await confirm({}, "yes");
+  return reply("RetryRotationResponse", await client.retryRotation({ secretId }));
+}
+
+/** The check failed for a passing reason, which the command's own call will not report. */
+const interruptions = [
+  "overloaded",
+  "timed_out",
+  "outcome_unknown",
+  "records_changed",
+  "index_rebuilding",
+];
+
 /**
  * Prints the objections and what could not be searched, and returns whether there is an objection.
  * The command's own call reports what is wrong with the secret, or with the caller's rights.
@@ -36,18 +58,19 @@ export async function warnOfObjections(
   client: HoldfastClient,
   request: RequestTo<"CheckRotation">,
   self: Command,
+  isRelevant: (finding: RotationFinding) => boolean = () => true,
 ): Promise<boolean> {
   try {
     const checks = [{ action: "holdfast:CheckRotation", resource: request.secretId }];
     if ((await client.checkPermissions({ checks })).allowed[0] !== true) return false;
     const { findings } = await client.checkRotation(request);
-    const shown = findings.filter(({ verdict }) => verdict !== "works");
+    const shown = findings.filter((each) => each.verdict !== "works" && isRelevant(each));
     for (const { sentence } of shown) printWarning(String(sentence), self);
     // A server up to 0.7.0 names no objection, but fails the check.
     return shown.some((each) => isOpenObjection(each) || each.verdict === "fails");
   } catch (error) {
     if (!isCallError(error) || error.code === "unreachable") throw error;
-    if (["overloaded", "timed_out", "outcome_unknown"].includes(error.code)) {
+    if (interruptions.includes(error.code)) {
       printWarning(`The objections to this rotation were not checked. ${error.message}`, self);
     }
     return false;

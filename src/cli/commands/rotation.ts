@@ -14,13 +14,13 @@ import {
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
-import { environmentOption, planOptions, readText } from "../core/input.ts";
+import { environmentOption, planOptions, readText, yesOption } from "../core/input.ts";
 import { isStructured, reply } from "../core/output.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
 import { days } from "../core/time.ts";
 import type { EnvironmentOptions } from "../environment/session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
-import { checkDeadline, rotate, rotateOptions, warnOfObjections } from "./rotate.ts";
+import { checkDeadline, retry, rotate, rotateOptions, warnOfObjections } from "./rotate.ts";
 import type { RotationFinding } from "../../generated/public-contract.ts";
 import { advisoryWarning, isOpenObjection } from "../../features/rotation/shared/objections.ts";
 
@@ -166,8 +166,10 @@ export const commands = [
 
   command("rotation retry", "resume a waiting, failed or cancelled rotation now", "prod/db")
     .argument(...secretArgument)
-    .call(async (client, secretId: string) =>
-      reply("RetryRotationResponse", await client.retryRotation({ secretId })),
+    .addOption(yesOption)
+    .call(
+      (client, secretId: string, _options: object, self: Command) => retry(client, secretId, self),
+      checkDeadline,
     ),
 
   cancelRotationCommand("rotation cancel"),

@@ -8,14 +8,13 @@ import type { DescribeRotationResponse, RotationSummary } from "../../generated/
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
-import { useChange } from "../ui/change.ts";
 import { href, secretPath, useSecretName } from "../ui/links.ts";
 import { Actions, Page } from "../ui/page.tsx";
 import { Properties, Panel } from "../ui/panels.tsx";
 import { PageLink } from "../ui/text.tsx";
 import { Empty, Loaded, Permitted } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
-import { ObjectionsPanel, RotateNowDialog } from "./objections.tsx";
+import { ObjectionsPanel, RetryDialog, RotateNowDialog } from "./objections.tsx";
 import { usePermittedFunctions } from "./permitted-functions.ts";
 import {
   CheckResult,
@@ -168,7 +167,7 @@ function Details({
 }
 
 function Trouble({ secretId, of }: SummaryProps): ReactNode {
-  const retry = useChange("RetryRotation", { success: "Resumed the rotation." });
+  const [isAsking, setAsking] = useState(false);
   const step = stepNames[of.step ?? ""] ?? "";
   const headers: Readonly<Record<string, string>> = {
     failed: `The rotation failed at the step "${step}"`,
@@ -178,9 +177,21 @@ function Trouble({ secretId, of }: SummaryProps): ReactNode {
   const actions = (
     <Actions>
       {useCan("RetryRotation", secretId) === true && (
-        <Button loading={retry.isPending} onClick={() => void retry.run({ secretId })}>
+        <Button
+          onClick={() => {
+            setAsking(true);
+          }}
+        >
           Retry now
         </Button>
+      )}
+      {isAsking && (
+        <RetryDialog
+          secretId={secretId}
+          onClose={() => {
+            setAsking(false);
+          }}
+        />
       )}
       <ChangeButton
         operation="AbandonRotation"

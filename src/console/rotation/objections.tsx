@@ -7,6 +7,7 @@ import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { useId, useState, type ReactNode } from "react";
 import {
   advisoryWarning,
+  concernsRetry,
   findMeaning,
   isOpenObjection,
 } from "../../features/rotation/shared/objections.ts";
@@ -106,35 +107,84 @@ function Objection({
   );
 }
 
+interface DialogProps extends Props {
+  readonly onClose: () => void;
+}
+
 export function RotateNowDialog({
   secretId,
   isEnabled,
   onClose,
-}: Props & { readonly isEnabled: boolean; readonly onClose: () => void }): ReactNode {
-  const mayCheck = useCan("CheckRotation", secretId);
-  const query = useObjections(secretId);
-  const [isAgreed, setAgreed] = useState(false);
+}: DialogProps & { readonly isEnabled: boolean }): ReactNode {
   const rotate = useChange("RotateSecret", {
     errors: "inline",
     success: "Started the rotation.",
     onSuccess: onClose,
   });
-  const needsConsent = query.isError || query.data?.findings.some(isOpenObjection) === true;
   return (
-    <Dialog
-      title="Rotate now"
+    <StartDialog
+      secretId={secretId}
       action="Rotate now"
-      disabled={mayCheck === undefined || query.isLoading || (needsConsent && !isAgreed)}
       change={rotate}
       onConfirm={() => void rotate.run({ secretId, requireRelinked: true })}
+      onClose={onClose}
+    >
+      The credential changes now, and applications must read the new value.{" "}
+      {!isEnabled && "This also turns rotation on again."}
+    </StartDialog>
+  );
+}
+
+export function RetryDialog({ secretId, onClose }: DialogProps): ReactNode {
+  const retry = useChange("RetryRotation", {
+    errors: "inline",
+    success: "Resumed the rotation.",
+    onSuccess: onClose,
+  });
+  return (
+    <StartDialog
+      secretId={secretId}
+      action="Retry now"
+      change={retry}
+      isRelevant={concernsRetry}
+      onConfirm={() => void retry.run({ secretId })}
+      onClose={onClose}
+    >
+      The rotation resumes now, and applications must then read the new value.
+    </StartDialog>
+  );
+}
+
+interface StartProps extends DialogProps {
+  readonly action: string;
+  readonly change: { readonly isPending: boolean; readonly error: Error | null };
+  readonly isRelevant?: (finding: RotationFinding) => boolean;
+  readonly onConfirm: () => void;
+  readonly children: ReactNode;
+}
+
+/** Needs the user's consent if there is an objection, or if the search for them has failed. */
+function StartDialog(props: StartProps): ReactNode {
+  const { secretId, action, change, isRelevant = () => true, onConfirm, onClose } = props;
+  const mayCheck = useCan("CheckRotation", secretId);
+  const query = useObjections(secretId);
+  const [isAgreed, setAgreed] = useState(false);
+  const needsConsent =
+    query.isError || query.data?.findings.filter(isRelevant).some(isOpenObjection) === true;
+  return (
+    <Dialog
+      title={action}
+      action={action}
+      disabled={mayCheck === undefined || query.isLoading || (needsConsent && !isAgreed)}
+      change={change}
+      onConfirm={onConfirm}
       onDismiss={onClose}
     >
-      <div>
-        The credential changes now, and applications must read the new value.{" "}
-        {!isEnabled && "This also turns rotation on again."}
-      </div>
+      <div>{props.children}</div>
       {mayCheck === true && (
-        <Loaded query={query}>{({ findings }) => <Objections findings={findings} />}</Loaded>
+        <Loaded query={query}>
+          {({ findings }) => <Objections findings={findings.filter(isRelevant)} />}
+        </Loaded>
       )}
       {needsConsent && (
         <Checkbox

@@ -6,6 +6,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { skipToken, useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
+import { isOpenObjection } from "../../features/rotation/shared/objections.ts";
 import type {
   CheckRotationRequest,
   CheckRotationResponse,
@@ -119,7 +120,7 @@ function Steps({ secretId, stored }: StepsProps): ReactNode {
     },
   });
   useUnsaved(chosen.isEdited || schedule.form.isEdited ? "unsaved" : "none");
-  const isChecked = check.data?.passed === true || override.values.isAccepted === "on";
+  const isChecked = hasPassed(check.data) || override.values.isAccepted === "on";
   const steps = [
     {
       title: "Function",
@@ -167,6 +168,11 @@ function Steps({ secretId, stored }: StepsProps): ReactNode {
   );
 }
 
+/** An objection for which the schedule would not wait passes the check, but still needs consent. */
+function hasPassed(check: CheckRotationResponse | undefined): boolean {
+  return check?.passed === true && !check.findings.some(isOpenObjection);
+}
+
 function Check({
   secretId,
   query,
@@ -201,7 +207,7 @@ function Check({
         ) : (
           <SpaceBetween size="m">
             <Loaded query={query}>{(result) => <CheckResult {...result} />}</Loaded>
-            {query.data?.passed !== true && override}
+            {!hasPassed(query.data) && override}
           </SpaceBetween>
         )}
       </div>
@@ -229,7 +235,7 @@ function Review({ name, schedule, check, error }: ReviewProps): ReactNode {
             "First rotation": schedule.request.rotateImmediately
               ? "Now"
               : "Later: the settings are tested now",
-            Check: check?.passed === true ? passed : "Not passed",
+            Check: hasPassed(check) ? passed : "Not passed",
           }}
         />
       </Panel>

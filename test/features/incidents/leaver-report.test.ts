@@ -419,6 +419,23 @@ describe("the report of an offboarding", () => {
       });
     }
 
+    it("and names the objection to it, unless that is a copy or accepted", async () => {
+      see(rotating);
+      const objections = [
+        { code: "fixed_user" },
+        { code: "copy" },
+        { code: "x", isAccepted: true },
+      ];
+      const findings = objections.map((objection) => ({ objection, sentence: objection.code }));
+      regions.us.CheckRotation = { findings };
+      const inquiry = regions.inquiry();
+      await offboard(inquiry, "user/ann", { rotate: true });
+      assert.deepEqual(
+        [...inquiry.notes].filter((each) => each.includes("objection")),
+        [`${name} is rotated despite an objection. fixed_user`],
+      );
+    });
+
     it("unless it runs as the leaver and its check fails", async () => {
       see(rotating);
       regions.us.Offboard = { ...ended, rotations: [{ name, losesAccess: true }] };

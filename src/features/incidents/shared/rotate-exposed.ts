@@ -86,15 +86,15 @@ async function startRotations(
 }
 
 /**
- * Only a move of the database holds this rotation, so the report names the variables of other
- * environments that it may lock out. A copy of the password already has a row of its own.
+ * Only a move of the database holds this rotation, so the report names the other objections, such as
+ * a variable that it may lock out. A copy of the password already has a row of its own.
  */
 async function noteObjections(inquiry: Inquiry, region: string, secretId: string): Promise<void> {
   const request = { secretId, copiesOnly: true, objectionsOnly: true };
   // A caller may be allowed to rotate the secret, but not to check it.
   const response = await inquiry.call(region, "CheckRotation", request).catch(() => undefined);
   for (const { objection, sentence } of response?.findings ?? []) {
-    if (objection?.code !== "other_address" || objection.isAccepted) continue;
+    if (objection === undefined || objection.code === "copy" || objection.isAccepted) continue;
     inquiry.notes.add(`${secretId} is rotated despite an objection. ${sentence}`);
   }
 }

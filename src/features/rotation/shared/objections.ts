@@ -79,6 +79,11 @@ export function findMeaning({ code = "" }: RotationObjection): Meaning | undefin
 export const advisoryWarning =
   "The scheduled rotation does not wait for this. It waits only after a set-up with this release, and only for what the principal who configured it may read.";
 
+/** A retry is the remedy for a rotation that was taken back, so that is no objection to a retry. */
+export function concernsRetry({ objection }: RotationFinding): boolean {
+  return objection?.code !== "taken_back";
+}
+
 /** Returns whether the finding is an objection that nobody has accepted. */
 export function isOpenObjection({ objection }: RotationFinding): boolean {
   return objection !== undefined && objection.isAccepted !== true;
