@@ -248,7 +248,7 @@ const leader = {
   },
   deadlines: {
     title: "Rotation deadlines",
-    finds: "A rotation that is overdue",
+    finds: "A rotation that is overdue, or has an objection",
     needs: "ListRotations",
     alert: {
       name: "HoldfastRotationOverdue",

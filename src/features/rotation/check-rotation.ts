@@ -40,8 +40,18 @@ const timeoutMs = 40_000;
 /** Concurrent checks are limited, because each may run database drivers in child processes. */
 const maxChecks = 4;
 
+/** Describes a finished check of a stored secret. */
+export interface CheckOutcome {
+  readonly login: SecretRecord;
+  readonly findings: readonly JudgedFinding[];
+  readonly hasAskedTarget: boolean;
+}
+
 /** `functionAt` must resolve functions in the same way as for a real rotation. */
-export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotation"> {
+export function checkHandlers(
+  functionAt: FunctionAt,
+  onChecked?: (outcome: CheckOutcome) => void,
+): HandlersFor<"CheckRotation"> {
   let runningChecks = 0;
   const checkTarget = async (
     call: OperationCall,
@@ -72,14 +82,14 @@ export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotatio
       const login = findLiveSecret(call, request.secretId);
       const waitsForAll = setup?.planned !== undefined || waitsForAllObjections(login);
       const subject = { call, login, waitsForAll, planned };
+      const hasAskedTarget = needsTarget(subject, request);
       const { findings, acceptedKeys } = await judgeRotation(subject, {
         functionArn:
           resolveFunctionName(call.deps, request.rotationLambdaArn) ?? login.rotation?.functionArn,
-        checkTarget: needsTarget(subject, request)
-          ? () => checkTarget(call, login, request)
-          : undefined,
+        checkTarget: hasAskedTarget ? () => checkTarget(call, login, request) : undefined,
         accept: setup?.planned && (setup.planned.accept ?? []),
       });
+      if (setup === undefined) onChecked?.({ login, findings, hasAskedTarget });
       const canAccept = supports(call.deps.group.view, "objections");
       return {
         ...summarize(findings),

@@ -30,36 +30,58 @@ interface KnownLogin {
   readonly versionId: string | undefined;
   /** These are the hashes of its current and previous passwords. */
   readonly hashes: readonly number[];
+  readonly isDatabaseLogin: boolean;
+}
+
+function describeLogin(call: OperationCall, secret: SecretRecord) {
+  const rotated = describeRotated(call, secret, undefined);
+  const passwords = rotated ? [...rotated.current, ...rotated.previous] : [];
+  const login: KnownLogin = {
+    versionId: secret.labels.get(currentLabel),
+    hashes: passwords.map((each) => numberHash(each)),
+    isDatabaseLogin: Boolean(rotated?.host),
+  };
+  return { login, passwords };
 }
 
 export class CopyCandidates {
   readonly #logins = new Map<string, KnownLogin>();
   readonly #holdersByHash = new Map<number, Set<string>>();
   readonly #referrersByFolder = new Map<string, Set<string>>();
+  /** Any secret but a database login is compared only with its own folder. */
+  readonly #otherFolders = new Set<string>();
   /** Most parts of values have a length that no password has, and so need no hash. */
   readonly #lengths = new Set<number>();
   /** Every secret that changed before this time has been seen. */
   #seenUntil = 0;
 
-  /** Registers a secret before the pass. Returns false if it is no database login. */
-  addLogin(call: OperationCall, secret: SecretRecord): boolean {
-    const rotated = describeRotated(call, secret, undefined);
-    const passwords = rotated?.host ? [...rotated.current, ...rotated.previous] : [];
-    const hashes = passwords.map((each) => numberHash(each));
-    this.#logins.set(secret.name, { versionId: secret.labels.get(currentLabel), hashes });
-    if (passwords.length === 0) return false;
+  /** Registers a scheduled secret before the pass. */
+  addLogin(call: OperationCall, secret: SecretRecord): void {
+    const { login, passwords } = describeLogin(call, secret);
+    this.#logins.set(secret.name, login);
     for (const { length } of passwords) this.#lengths.add(length);
-    for (const hash of hashes) this.#holdersByHash.set(hash, new Set());
-    this.#referrersByFolder.set(folderOf(secret.name), new Set());
-    return true;
+    for (const hash of login.hashes) this.#holdersByHash.set(hash, new Set());
+    if (login.isDatabaseLogin) this.#referrersByFolder.set(folderOf(secret.name), new Set());
+    else if (passwords.length > 0) this.#otherFolders.add(folderOf(secret.name));
+  }
+
+  /** Is true if no registered secret has a credential to search for. */
+  get isEmpty(): boolean {
+    return this.#holdersByHash.size === 0;
   }
 
   /** Makes the pass. It ends early, and is then incomplete, if `mayGoOn` returns false. */
-  async scanRegion(call: OperationCall, mayGoOn: () => boolean): Promise<void> {
+  async scan(call: OperationCall, mayGoOn: () => boolean): Promise<void> {
     this.#seenUntil = call.deps.group.stateTime();
-    for await (const each of currentValues(call, {})) {
-      if (!mayGoOn()) return;
-      this.#note(each);
+    const hasDatabaseLogin = this.#referrersByFolder.size > 0;
+    const scopes = hasDatabaseLogin
+      ? [{}]
+      : Array.from(this.#otherFolders, (folder) => ({ folder }));
+    for (const scope of scopes) {
+      for await (const each of currentValues(call, scope)) {
+        if (!mayGoOn()) return;
+        this.#note(each);
+      }
     }
   }
 
@@ -85,10 +107,22 @@ export class CopyCandidates {
     }
   }
 
-  /** Returns undefined unless the pass has searched for the secret's current password. */
-  candidatesFor({ name, labels }: SecretRecord): ReadonlySet<string> | undefined {
-    const login = this.#logins.get(name);
-    if (login === undefined || login.versionId !== labels.get(currentLabel)) return undefined;
+  /**
+   * Returns undefined unless the pass has searched for the secret's passwords. That still holds
+   * after a write that keeps them, as a repeated set-up does. A secret in which the pass found no
+   * password is opened again too, because its key may have been disabled at that time.
+   */
+  candidatesFor(call: OperationCall, secret: SecretRecord): ReadonlySet<string> | undefined {
+    const { name, labels } = secret;
+    const known = this.#logins.get(name);
+    if (known === undefined) return undefined;
+    const isUnchanged = known.versionId === labels.get(currentLabel) && known.hashes.length > 0;
+    const login = isUnchanged ? known : describeLogin(call, secret).login;
+    const isSearched = login.hashes.every((each) => known.hashes.includes(each));
+    if (!isSearched || (login.isDatabaseLogin && !known.isDatabaseLogin)) {
+      this.#logins.delete(name);
+      return undefined;
+    }
     const holders = login.hashes.flatMap((each) => [...(this.#holdersByHash.get(each) ?? [])]);
     return new Set([...holders, ...(this.#referrersByFolder.get(folderOf(name)) ?? [])]);
   }

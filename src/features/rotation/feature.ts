@@ -27,7 +27,10 @@ export const rotation = defineFeature({
     return {
       handlers: {
         ...rotationHandlers,
-        ...checkHandlers((place) => functionAt(place, functionRules)),
+        ...checkHandlers(
+          (place) => functionAt(place, functionRules),
+          scheduler.noteCheck.bind(scheduler),
+        ),
       },
       checks: rotationChecks(scheduler),
       holdings: leaversRotations,

@@ -1,6 +1,12 @@
 // Rotations that need attention: the health checks, and the events that webhooks announce.
 import type { Checks } from "../../core/services/extensions.ts";
-import { notChecked, type Problem, errorOf, warningOf } from "../../contract/health/finding.ts";
+import {
+  notChecked,
+  notCheckedYet,
+  type Problem,
+  errorOf,
+  warningOf,
+} from "../../contract/health/finding.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import type { Wait } from "./rotation-scheduler.ts";
 import { objectionMeanings, type Objection } from "./shared/objections.ts";
@@ -22,6 +28,7 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 export function rotationChecks(scheduler: {
   readonly waiting: ReadonlyMap<string, Pick<Wait, "objection">>;
   readonly forecasts: ReadonlyMap<string, Objection>;
+  readonly hasFailedSearch?: boolean;
 }): Checks<"rotations" | "deadlines"> {
   return async ({ deps }) => {
     const { waiting, forecasts } = scheduler;
@@ -29,15 +36,23 @@ export function rotationChecks(scheduler: {
       ({ secret = "" }) => !waiting.has(secret),
     );
     const coming = [...forecasts].filter(([name]) => !waiting.has(name));
+    const unchecked = scheduler.hasFailedSearch ? [failedSearch] : [];
     return {
       rotations: [await failedRotations(deps), "No rotation has failed."],
       deadlines: [
-        [...reportWaiting(waiting), ...overdue, ...limited(coming.map(reportForecast))],
+        [
+          ...reportWaiting(waiting),
+          ...overdue,
+          ...limited(coming.map(reportForecast)),
+          ...unchecked,
+        ],
         "No rotation is overdue.",
       ],
     };
   };
 }
+
+const failedSearch = notCheckedYet("the search for objections has failed, and is being repeated");
 
 /**
  * A caller of `doctor` may be unable to read the secrets that an objection is about, so no warning

@@ -1,5 +1,5 @@
 // The one judgement of whether a rotation is safe. A set-up, its dry run, `rotation check`,
-// `secret rotate`, the scheduler and `doctor` all get their objections from this file.
+// `secret rotate`, `rotation retry`, the scheduler and `doctor` all get their objections from this file.
 //
 // An objection is a reason not to rotate now, such as a copy of the password in `job/URL`. What it
 // stops depends on who set the login up:
@@ -130,15 +130,23 @@ export function findReasonToWait(
   return findFirstObjection(order, subject, evidence, ({ isAdvisory }) => isAdvisory !== true);
 }
 
-/** Returns an objection that the next rotation will meet. It contacts no database and no region. */
+/** Returns an objection that the next rotation will meet. It contacts no other region. */
 export function forecastObjection(
   subject: Subject,
   evidence: Evidence,
 ): Promise<Objection | undefined> {
-  const order = [searches.state, searches.addresses, searches.copies];
-  // The other objections about the region's state already have health checks of their own.
-  const isForecast = ({ code }: Objection): boolean => !blockingForEveryLogin.has(code);
-  return findFirstObjection(order, subject, evidence, isForecast);
+  const { state, fields, addresses, copies, target } = searches;
+  return findFirstObjection(
+    [state, fields, addresses, copies, target],
+    subject,
+    evidence,
+    isForecast,
+  );
+}
+
+/** The other objections are about a failed run or the region, and have health checks of their own. */
+export function isForecast({ code }: Objection): boolean {
+  return !blockingForEveryLogin.has(code);
 }
 
 async function findFirstObjection(
@@ -203,7 +211,7 @@ function findLostFields(
   if (fields === undefined || fields.has("password")) return [];
   const { cause, remedy } = objectionMeanings.lost_fields;
   const sentence = `A rotation would break every reference to a field of ${login.name}, because ${cause}. ${remedy}`;
-  return [{ verdict: "untried", sentence, objection: { code: "lost_fields" } }];
+  return [{ verdict: "untried", sentence, objection: { code: "lost_fields", isAdvisory: true } }];
 }
 
 /** Applies the acceptances, and gives each finding its final verdict. */

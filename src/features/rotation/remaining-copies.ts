@@ -170,6 +170,9 @@ class CopySearch {
     if (candidates === undefined) {
       const folder = this.#rotatedFolder;
       await this.#scan(currentValues(call, { folder }), "the folder is too large");
+    } else if (!isDatabaseLogin) {
+      const inFolder = [...candidates].filter((name) => this.#isInSameFolder(name));
+      await this.#scan(namedValues(call, inFolder), "the folder is too large");
     }
     if (isDatabaseLogin) {
       const region = candidates ? namedValues(call, candidates) : currentValues(call, {});

@@ -7,18 +7,13 @@ import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
 import { rotationDueAt } from "../../core/secrets/rotation.ts";
 import { countRotations, type RotationCounts } from "./operations/rotation-counts.ts";
-import { checkAtTarget } from "./check-at-target.ts";
+import type { CheckOutcome } from "./check-rotation.ts";
 import { ObjectionSurvey, rejudgeMs, subjectOfOwner } from "./objection-survey.ts";
-import { findReasonToWait, mayObjectAtTarget, type Evidence } from "./objections.ts";
-import {
-  authorizedCall,
-  functionOf,
-  ownCall,
-  runRotation,
-  type RotationHost,
-} from "./run-rotation.ts";
+import { findReasonToWait, type Evidence } from "./objections.ts";
+import { ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
 import type { Objection } from "./shared/objections.ts";
 import { standbysOf } from "./standbys.ts";
+import { askTarget } from "./target-findings.ts";
 import { isPostponed, LoginChecks } from "./login-checks.ts";
 import { targetPlace, Turns, maxTurns, type TargetPlace } from "./turns.ts";
 import { BackgroundJob, type JobDeps } from "../../core/services/background-job.ts";
@@ -127,6 +122,15 @@ export class RotationScheduler {
   /** The objections that the next rotations will meet, by the secret's name. */
   get forecasts(): ReadonlyMap<string, Objection> {
     return this.#survey.forecasts;
+  }
+
+  /** Is true while the search for those objections fails, for the region or for some login. */
+  get hasFailedSearch(): boolean {
+    return this.#survey.hasFailedSearch;
+  }
+
+  noteCheck(outcome: CheckOutcome): void {
+    this.#survey.noteCheck(outcome);
   }
 
   /** Resolves when no attempt is in progress any more. */
@@ -263,17 +267,7 @@ export class RotationScheduler {
 
   async #judge(secret: SecretRecord, signal: AbortSignal): Promise<Objection | undefined> {
     const { rotation } = secret;
-    const checkTarget = async () => {
-      const call = authorizedCall(this.#deps);
-      if (rotation === undefined || !mayObjectAtTarget({ call, login: secret })) return [];
-      const findFunction = () => functionOf(this.#deps, rotation);
-      return checkAtTarget(call, secret, {
-        findFunction,
-        signal,
-        runsAs: "owner",
-        isReadOnly: true,
-      });
-    };
+    const checkTarget = () => askTarget(this.#deps, secret, signal);
     const waitsForAll = isHeldByAll(secret);
     const judge = (checks: Pick<Evidence, "checkTarget">) =>
       findReasonToWait(

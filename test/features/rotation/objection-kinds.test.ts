@@ -44,12 +44,13 @@ describe("the search for objections", () => {
     const { node, put } = await scheduled({});
     const login = () => node.group.view.secret(secretId) ?? assert.fail();
     const candidates = new CopyCandidates();
-    candidates.addLogin({ ...callOn(node), keyring: requireKeyring(node.parts.keys) }, login());
-    assert.ok(candidates.candidatesFor(login()));
+    const call = { ...callOn(node), keyring: requireKeyring(node.parts.keys) };
+    candidates.addLogin(call, login());
+    assert.ok(candidates.candidatesFor(call, login()));
 
     await put(secretId, loginWith({ password: "second-password" }));
 
-    assert.equal(candidates.candidatesFor(login()), undefined);
+    assert.equal(candidates.candidatesFor(call, login()), undefined);
   });
 
   it("reads the region once when a new leader finds a rotation due", async () => {
