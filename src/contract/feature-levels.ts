@@ -80,4 +80,6 @@ export const since = {
   keySearch: 19,
   /** Session tokens that hold a user instead of a role session. */
   userCredentials: 19,
+  /** The flag of a new version that keeps the due date of its secret's rotation. */
+  keptSchedules: 19,
 } as const;

@@ -57,7 +57,7 @@ export interface CommandTable {
   "rotation show": [[Word?], never, never];
   "rotation preview": [[Word?], "schedule" | "duration", never];
   "rotation check": [[Word?], "function", "strict"];
-  "rotation retry": [[Word?], never, never];
+  "rotation retry": [[Word?], never, "yes"];
   "rotation cancel": [[Word?], never, never];
   "rotation abandon": [[Word?], never, never];
   "rotation function create": [[Word?], "url" | "grpc" | "builtin" | "trust", never];

@@ -1,6 +1,7 @@
 // The state transitions of a rotation, as pure functions. The leader uses them to plan, and apply
 // uses them when a value is written manually. Windows are in rotation-window.ts.
 import { epochMs, type EpochMs } from "../../base/ids.ts";
+import { samePasswordPrefix } from "../../contract/same-password.ts";
 import {
   hourMs,
   nextWindow,
@@ -11,7 +12,13 @@ import {
 import type { Labels } from "./labels.ts";
 import { parseRotationRules, type GivenRotationRules } from "./rotation-rules.ts";
 import type { PartnerRotation, RotationRun, RotationStep, SecretRotation } from "./rotation.ts";
-import { currentLabel, type SecretRecord, type VersionId, pendingLabel } from "./secret.ts";
+import {
+  currentLabel,
+  type SecretRecord,
+  type VersionId,
+  pendingLabel,
+  previousLabel,
+} from "./secret.ts";
 
 /** The settings of a RotateSecret request. An absent field keeps its value. */
 export interface RotationWish {
@@ -219,9 +226,18 @@ function rulesOf({ rules }: SecretRotation): Parameters<typeof nextWindow>[0] {
   return parsed.ok ? parsed.reply : { schedule: undefined, durationHours: undefined };
 }
 
+/**
+ * Returns when the credential last changed, from which a new schedule counts. A set-up's version has
+ * the password of the version that it replaced. If that is a set-up's too, the last rotation or the
+ * secret's creation counts, which may be too early but never postpones a rotation.
+ */
 export function lastValueAt({ labels, versions, createdAt, rotation }: SecretRecord): EpochMs {
-  const current = versions.get(labels.get(currentLabel) ?? "");
-  const valueAt = current?.createdAt ?? createdAt;
+  const current = labels.get(currentLabel);
+  const isKept = (id: VersionId | undefined): boolean =>
+    id?.startsWith(samePasswordPrefix) === true;
+  const changed = isKept(current) ? labels.get(previousLabel) : current;
+  const version = changed === undefined || isKept(changed) ? undefined : versions.get(changed);
+  const valueAt = version?.createdAt ?? createdAt;
   const rotatedAt = rotation?.rotatedAt ?? valueAt;
   return rotatedAt > valueAt ? rotatedAt : valueAt;
 }
@@ -231,6 +247,7 @@ export function lastValueAt({ labels, versions, createdAt, rotation }: SecretRec
 export interface MovedByHand {
   /** The new version, if the labels moved because a value was written. */
   readonly written: VersionId | undefined;
+  readonly keepsSchedule?: true | undefined;
   readonly at: EpochMs;
 }
 
@@ -238,11 +255,14 @@ export interface MovedByHand {
  * A new current value that the rotation did not write counts as a rotation: the one in progress is
  * abandoned, and its version loses AWSPENDING. A rotation whose version loses AWSPENDING without
  * becoming current is abandoned too.
+ *
+ * A write with `keepsSchedule` leaves the due date as it is. It still abandons the rotation in
+ * progress, whose pending version would bring the login's former fields back.
  */
 export function withRotation(
   secret: SecretRecord,
   moved: Labels,
-  { written, at }: MovedByHand,
+  { written, keepsSchedule, at }: MovedByHand,
 ): { readonly labels: Labels; readonly rotation?: SecretRotation } {
   const { rotation } = secret;
   if (rotation === undefined) return { labels: moved };
@@ -250,7 +270,7 @@ export function withRotation(
   if (written !== undefined && written !== own && written === moved.get(currentLabel)) {
     const labels = new Map(moved);
     if (own !== undefined && labels.get(pendingLabel) === own) labels.delete(pendingLabel);
-    return { labels, rotation: overtaken(rotation, at) };
+    return { labels, rotation: keepsSchedule ? abandoned(rotation, at) : overtaken(rotation, at) };
   }
   const isLost = own !== undefined && hasLostPending(secret.labels, moved, own);
   return { labels: moved, rotation: isLost ? abandoned(rotation, at) : rotation };

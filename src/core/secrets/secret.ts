@@ -137,6 +137,8 @@ export interface NewVersion {
   readonly keyRef: string;
   readonly fingerprint: Uint8Array;
   readonly value: SealedValue;
+  /** Writing this version does not count as a rotation: see contract/same-password.ts. */
+  readonly keepsSchedule?: true;
 }
 
 /** The secret that a command targets. A secret recreated under the same name has another ARN. */

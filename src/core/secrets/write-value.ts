@@ -55,11 +55,12 @@ export function writeValue(
   { version, stages, limits }: ValueWrite,
   at: EpochMs,
 ): Outcome<WrittenValue, undefined> {
-  const { versionId, keyRef, fingerprint, value } = version;
+  const { versionId, keyRef, fingerprint, value, keepsSchedule } = version;
   const moved = moveLabels(secret, { kind: "value_written", versionId, stages }, limits.labels);
   if (!moved.ok) return moved;
 
-  const { labels, rotation } = withRotation(secret, moved.state, { written: versionId, at });
+  const byHand = { written: versionId, at, keepsSchedule };
+  const { labels, rotation } = withRotation(secret, moved.state, byHand);
   const all = withVersion(secret.versions, versionId, { createdAt: at, keyRef, fingerprint });
   const dropValues =
     producedKindOf(secret)?.outdated([...all.keys()]) ??

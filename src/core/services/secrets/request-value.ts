@@ -2,8 +2,10 @@
 import type { SecretArn } from "../../../base/arn.ts";
 import { Plaintext, valueUtf8 } from "../../../base/plaintext.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
+import { samePasswordPrefix } from "../../../contract/same-password.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
+import { supports } from "../../machine/feature-level.ts";
 import type { NewVersion, ValueKind, VersionId, SecretRecord } from "../../secrets/secret.ts";
 import { sealingMaterial } from "../keys/key-of-secret.ts";
 import type { OperationCall } from "../operation-call.ts";
@@ -86,5 +88,8 @@ export function sealFor(
   value: Pick<RequestValue, "kind" | "plaintext">,
 ): NewVersion {
   const under = sealingMaterial(call, kmsKeyId);
-  return sealVersion(call.keyring, { name, arn, versionId, under }, value);
+  const version = sealVersion(call.keyring, { name, arn, versionId, under }, value);
+  const keepsSchedule =
+    versionId.startsWith(samePasswordPrefix) && supports(call.deps.group.view, "keptSchedules");
+  return keepsSchedule ? { ...version, keepsSchedule } : version;
 }

@@ -150,8 +150,8 @@ export function sealedValueFrom(field: Maybe<Fields<"SealedValue">>): SealedValu
 
 export function newVersionTo(version: NewVersion | undefined): Fields<"NewVersion"> | undefined {
   if (version === undefined) return undefined;
-  const { versionId, keyRef, fingerprint, value } = version;
-  return { versionId, keyRef, fingerprint, value: sealedValueTo(value) };
+  const { versionId, keyRef, fingerprint, value, keepsSchedule } = version;
+  return { versionId, keyRef, fingerprint, value: sealedValueTo(value), keepsSchedule };
 }
 
 export function newVersionFrom(field: Fields<"NewVersion">): NewVersion {
@@ -160,6 +160,7 @@ export function newVersionFrom(field: Fields<"NewVersion">): NewVersion {
     keyRef: keyRefFrom(field.keyRef),
     fingerprint: ownBytesOr(field.fingerprint),
     value: sealedValueFrom(field.value),
+    ...(field.keepsSchedule === true && { keepsSchedule: true }),
   };
 }
 

@@ -98,7 +98,8 @@ export function planLoginSecret(
     variablesAt(each).some((one) => choices.accept?.includes(one)),
   );
   const sameServer = entries.filter((each) => !untried.includes(each));
-  // Do not write a rotated login only to add `sameServer: []`: a write postpones its next rotation.
+  // Do not write a rotated login only to add `sameServer: []`. A write ends a rotation in progress,
+  // and on a server up to 0.8.0 it postpones the next one.
   const addsOnlyEmptyList = !isMoved && !wanted["sameServer"] && sameServer.length === 0;
   const fields = existing?.isRotated && addsOnlyEmptyList ? wanted : { ...wanted, sameServer };
 

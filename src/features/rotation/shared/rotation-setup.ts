@@ -9,6 +9,7 @@
 //
 // Planning runs in the command line or the console, and writes nothing. The plan's notes report
 // the environments that could not be checked. apply-setup.ts carries the plan out.
+import { samePasswordPrefix } from "../../../contract/same-password.ts";
 import type { SecretChange } from "../../../generated/public-contract.ts";
 import { assert } from "../../../base/assert.ts";
 import { formatAddress, type Account } from "../../environments/shared/login-account.ts";
@@ -107,18 +108,23 @@ export async function planRotation(
   const ownProof = prove(sources, setup);
   const proofs = [ownProof, ...(await proveInOtherEnvironments(folder.prefix, setup, calls))];
 
-  const variableChanges = changes.filter(({ name }) => name !== login.name).map(withSetupVersion);
+  const variableChanges = changes
+    .filter(({ name }) => name !== login.name)
+    .map((each) => withVersionId(each, setupVersionPrefix));
   await requireNoPolicy(calls.client, [
     ...passwordSecrets,
     ...variableChanges.map(({ name }) => name),
   ]);
+  const isRotated = existing?.isRotated === true;
+  // A login's first schedule counts from the set-up, so only a later set-up keeps the due date.
   const loginChanges = existing
-    ? changes.filter(({ name }) => name === login.name)
+    ? changes
+        .filter(({ name }) => name === login.name)
+        .map((each) => (isRotated ? withVersionId(each, samePasswordPrefix) : each))
     : [await planCreation(calls.client, login, passwordSecrets)];
   const hiddenCount =
     changes.length > 0 ? await calls.dryRun([...loginChanges, ...variableChanges], login.name) : 0;
 
-  const isRotated = existing?.isRotated === true;
   const days = choices.days ?? (isRotated ? undefined : defaultDays);
   const notes = [
     ...(days === undefined ? [] : scheduleNotes(account, days)),
@@ -157,8 +163,8 @@ async function planCreation(
   return { name, action: "create", versions: [{ secretString: text }], ...protection };
 }
 
-function withSetupVersion({ versions, ...change }: SecretChange): SecretChange {
-  const versionId = setupVersionPrefix + crypto.randomUUID();
+function withVersionId({ versions, ...change }: SecretChange, prefix: string): SecretChange {
+  const versionId = prefix + crypto.randomUUID();
   return { ...change, versions: versions?.map((each) => ({ ...each, versionId })) };
 }
 

@@ -185,6 +185,32 @@ describe("scheduled rotations after the set-up", () => {
     assert.deepEqual(await shop.check(), { exitCode: 1, objections: ["taken_back"] });
   });
 
+  it("stay due when the set-up is repeated without a retired pooler", async function () {
+    const clock = new MovableClock();
+    await using node = await startDevNode({ clock });
+    using shop = new Shop(database, clock, node.environment);
+    await shop.create();
+    await shop.setUp(0, strategies["a single user"]);
+    const place = { host: "127.0.0.1", port: Number(database.port) };
+    {
+      await using pooler = await pgbouncerServer(
+        this,
+        { place, superuser: { username: "postgres", password: "root" } },
+        { mode: "session", databases: "*", listed: { shop: firstPassword } },
+      );
+      await shop.administer(`set -e ${prod} POOL_URL=${referringUrl(pooler.place.port)} --yes`);
+      await shop.setUp(0, "--same-server POOL_URL");
+    }
+    await shop.administer(`unset -e ${prod} POOL_URL --yes`);
+    await shop.passDueTime(firstPassword, waits);
+    assert.deepEqual(await shop.check(), { exitCode: 1, objections: ["unusable_address"] });
+
+    await shop.setUp(0, "");
+
+    await until("the login rotates", async () => (await shop.password()) !== firstPassword);
+    await shop.assertLogsIn(mainProgram);
+  });
+
   it("wait for a copy of a generated password in a file of each usual form", async () => {
     const clock = new MovableClock();
     await using node = await startDevNode({ clock });
