@@ -1,5 +1,6 @@
 // The one judgement of whether a rotation is safe. A set-up, its dry run, `rotation check`,
-// `secret rotate`, `rotation retry`, the scheduler and `doctor` all get their objections from this file.
+// `secret rotate`, `rotation retry`, the scheduler and `doctor` all get their objections from this
+// file.
 //
 // An objection is a reason not to rotate now, such as a copy of the password in `job/URL`. What it
 // stops depends on who set the login up:
@@ -144,7 +145,7 @@ export function forecastObjection(
   );
 }
 
-/** The other objections are about a failed run or the region, and have health checks of their own. */
+/** The other objections, about a failed run or the region, have health checks of their own. */
 export function isForecast({ code }: Objection): boolean {
   return !blockingForEveryLogin.has(code);
 }

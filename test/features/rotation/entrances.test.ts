@@ -23,7 +23,8 @@ const exempt: Partial<Record<PublicOperationName, string>> = {
 
 const starting = publicOperationNames.filter((name) => {
   const { kind, on } = operations[name];
-  const isOfRotation = /Rotat/.test(name) || operationsOf("Rotation").some((each) => each === name);
+  const isOfRotation =
+    name.includes("Rotat") || operationsOf("Rotation").some((each) => each === name);
   return kind === "write" && on === "secret" && isOfRotation && exempt[name] === undefined;
 });
 

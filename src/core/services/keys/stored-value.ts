@@ -1,9 +1,9 @@
 // The one way in which a running node decrypts a stored value.
 //
-// A search reads a secret's record, awaits the next page of an index, and then opens a value of that
-// secret. In between, a key's rotation may have rewrapped the value's data key, so that the record
-// names a key version that no longer opens the value. The key version is therefore always taken
-// from the wrapped data key itself, and a record says only which value is wanted.
+// A search reads a secret's record, awaits the next page of an index, and then opens a value of
+// that secret. In between, a key's rotation may have rewrapped the value's data key, so that the
+// record names a key version that no longer opens the value. The key version is therefore always
+// taken from the wrapped data key itself, and a record says only which value is wanted.
 import { assert } from "../../../base/assert.ts";
 import type { Plaintext } from "../../../base/plaintext.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";

@@ -86,8 +86,8 @@ async function startRotations(
 }
 
 /**
- * Only a move of the database holds this rotation, so the report names the other objections, such as
- * a variable that it may lock out. A copy of the password already has a row of its own.
+ * Only a move of the database holds this rotation, so the report names the other objections, such
+ * as a variable that it may lock out. A copy of the password already has a row of its own.
  */
 async function noteObjections(inquiry: Inquiry, region: string, secretId: string): Promise<void> {
   const request = { secretId, copiesOnly: true, objectionsOnly: true };

@@ -65,6 +65,19 @@ async function add(test: Context, shop: Shop, hazard: Hazard): Promise<void> {
   if (kind === "pooler") await shop.setUp(1, `--same-server ${variable}`);
 }
 
+/** Adds a pooler that knows only the first password, and lists it as an address of the login. */
+async function setUpWithPooler(test: Context, shop: Shop): Promise<void> {
+  const place = { host: "127.0.0.1", port: Number(database.port) };
+  const pooler = await pgbouncerServer(
+    test,
+    { place, superuser: { username: "postgres", password: "root" } },
+    { mode: "session", databases: "*", listed: { shop: firstPassword } },
+  );
+  poolers.push(pooler);
+  await shop.administer(`set -e ${prod} POOL_URL=${referringUrl(pooler.place.port)} --yes`);
+  await shop.setUp(0, "--same-server POOL_URL");
+}
+
 async function perform(test: Context, shop: Shop, { action, hazards }: Step): Promise<void> {
   if (action === "accept") {
     await shop.setUp(0, hazards.map((each) => `--accept ${objectionTo(each).name}`).join(" "));
@@ -170,14 +183,7 @@ describe("scheduled rotations after the set-up", () => {
     using shop = new Shop(database, clock, node.environment);
     await shop.create();
     await shop.setUp(0, strategies["a single user"]);
-    const place = { host: "127.0.0.1", port: Number(database.port) };
-    await using pooler = await pgbouncerServer(
-      this,
-      { place, superuser: { username: "postgres", password: "root" } },
-      { mode: "session", databases: "*", listed: { shop: firstPassword } },
-    );
-    await shop.administer(`set -e ${prod} POOL_URL=${referringUrl(pooler.place.port)} --yes`);
-    await shop.setUp(0, "--same-server POOL_URL");
+    await setUpWithPooler(this, shop);
 
     await shop.passDueTime(firstPassword, /taken back/);
 
@@ -191,21 +197,13 @@ describe("scheduled rotations after the set-up", () => {
     using shop = new Shop(database, clock, node.environment);
     await shop.create();
     await shop.setUp(0, strategies["a single user"]);
-    const place = { host: "127.0.0.1", port: Number(database.port) };
-    {
-      await using pooler = await pgbouncerServer(
-        this,
-        { place, superuser: { username: "postgres", password: "root" } },
-        { mode: "session", databases: "*", listed: { shop: firstPassword } },
-      );
-      await shop.administer(`set -e ${prod} POOL_URL=${referringUrl(pooler.place.port)} --yes`);
-      await shop.setUp(0, "--same-server POOL_URL");
-    }
+    await setUpWithPooler(this, shop);
+    await poolers.pop()?.[Symbol.asyncDispose]();
     await shop.administer(`unset -e ${prod} POOL_URL --yes`);
     await shop.passDueTime(firstPassword, waits);
     assert.deepEqual(await shop.check(), { exitCode: 1, objections: ["unusable_address"] });
 
-    await shop.setUp(0, "");
+    await shop.setUp(0, "--no-tls");
 
     await until("the login rotates", async () => (await shop.password()) !== firstPassword);
     await shop.assertLogsIn(mainProgram);

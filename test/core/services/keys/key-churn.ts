@@ -35,7 +35,11 @@ export class KeyChurn {
     const state = { isOver: false };
     const working = work().finally(() => (state.isOver = true));
     const rotating = (async () => {
-      for (await nextTurn(); !state.isOver; await nextTurn()) await this.#rotate();
+      await nextTurn();
+      while (!state.isOver) {
+        await this.#rotate();
+        await nextTurn();
+      }
     })();
     await Promise.allSettled([working, rotating]);
     await rotating;

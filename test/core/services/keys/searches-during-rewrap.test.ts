@@ -37,7 +37,7 @@ const reading = publicOperationNames.filter((name) =>
   ["read", "lead"].includes(operations[name].kind),
 );
 
-/** A scheduled login with a copy and an heir, after a theft. Some values have a key of their own. */
+/** A scheduled login with a copy and an heir, after a theft. Some values have their own key. */
 async function openRegion(seed: number) {
   const { node, leader, put } = await scheduled({ ...copy, ...heir, db: "k3Jq9ZpL0vXw72Hd" });
   const keyId = (await node.call("CreateKey", {})).keyMetadata?.keyId;

@@ -1,6 +1,7 @@
 // What a rotation set-up converts, rejects and takes back, without a server or a database.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import { samePasswordPrefix } from "../../../../src/contract/same-password.ts";
 import {
   planRotation,
   type RotationChoices,
@@ -49,6 +50,18 @@ function planFor(
 }
 
 describe("the plan of a rotation set-up", () => {
+  for (const [name, isKept] of Object.entries({ ROTATED: true, LOGIN: false })) {
+    it(`${isKept ? "keeps" : "sets"} the due date when it drops an address of ${name}`, async () => {
+      const login = { ...(JSON.parse(loginOf()) as object), sameServer: ["127.0.0.1:6432"] };
+
+      const { loginChanges } = await planFor({ [name]: JSON.stringify(login) });
+
+      const [version] = loginChanges[0]?.versions ?? [];
+      assert.ok(version);
+      assert.equal(version.versionId?.startsWith(samePasswordPrefix) === true, isKept);
+    });
+  }
+
   const rejected: [what: string, reason: RegExp, Values, Choices?, name?: string][] = [
     ["an inherited variable", /shared folder/, {}, { shared: { URL: urlOf() } }, "URL"],
     ["a broken reference", /does not resolve/, { DB_URL: to("DB_URL") }],
