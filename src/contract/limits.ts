@@ -25,6 +25,6 @@ export const encryptionLimits = {
   ciphertextBytes: 6_144,
   /** Counts the names and the values of an encryption context, in UTF-8. */
   contextBytes: 8_192,
-  /** Only a rotation on demand is refused at this number of versions. */
+  /** From this number of versions on, only the schedule adds another. */
   versions: 1_000,
 } as const;

@@ -1,4 +1,5 @@
 // Errors of KMS keys. Operations on keys use the exception names of AWS KMS.
+import { quotedCommand } from "../commands/remedy.ts";
 import { accessDenied, error, limitExceeded, type ErrorStatus } from "./error-row.ts";
 
 /**
@@ -88,8 +89,17 @@ export const keyErrors = {
     ["FAILED_PRECONDITION", "DecryptionFailure"],
     "Secrets Manager can't decrypt the protected secret text using the provided KMS key.",
   ),
-  too_many_of_keys: error<{ limit: number; of: "keys" | "aliases of a key" | "versions of a key" }>(
+  /** `destroyable`: the ID of a key that gets room again if its retired versions are destroyed. */
+  too_many_of_keys: error<{
+    limit: number;
+    of: "keys" | "aliases of a key" | "versions of a key";
+    destroyable?: string;
+  }>(
     limitExceeded,
-    ({ limit, of }) => `You have reached the limit of ${limit} ${of}.`,
+    ({ limit, of, destroyable }) =>
+      `You have reached the limit of ${limit} ${of}.` +
+      (destroyable === undefined
+        ? ""
+        : ` To make room, run ${quotedCommand("key rotate", destroyable, { destroyRetired: true })}.`),
   ),
 };

@@ -101,20 +101,23 @@ export function destroyed(key: Key): Key {
   return { ...key, state: "Destroyed", deletion: undefined, versions: [], aliases: [] };
 }
 
-/** The maximum number of versions that a key may have at a time. */
-export const keyVersionsMax = 100;
+/**
+ * The number of versions for secrets at which a rotation on demand is rejected. A rotation that
+ * destroys the retired versions is how a full key gets room again, so its limit is higher. The
+ * schedule needs no limit, because it adds at most one version in 90 days.
+ */
+export const keyVersionLimits = { keepingRetired: 100, destroyingRetired: 1_000 } as const;
 
 /** The version that encrypts. A destroyed key has none. */
 export function newestVersion({ versions }: Key): KeyVersion | undefined {
   return versions.at(-1);
 }
 
-/** Absent if automatic rotation is off, or the key has reached its limit of versions. */
+/** Absent if automatic rotation is off, or the key is not enabled. */
 export function nextRotationAt(key: Key): EpochMs | undefined {
   const newest = newestVersion(key);
   const { rotationPeriodDays: days } = key;
   if (days === undefined || newest === undefined || !mayDo(key, "rotate")) return undefined;
-  if (key.versions.length >= keyVersionsMax) return undefined;
   return epochMs((newest.periodStart ?? newest.createdAt) + days * dayMs);
 }
 

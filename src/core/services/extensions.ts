@@ -184,6 +184,13 @@ export interface KeyPlan {
   readonly now: EpochMs;
 }
 
+export interface ApplicationRotation {
+  /** The regions that must receive the new version before it encrypts. */
+  readonly awaitedRegions: readonly string[];
+  /** Applications got no new version, because the key has reached their limit of versions. */
+  readonly onlySecrets?: true;
+}
+
 /**
  * The core's operations on keys call these hooks, so that a key's material for applications follows
  * the key's life. Each plans its writes in the records of the core's own change.
@@ -191,10 +198,13 @@ export interface KeyPlan {
 export interface ApplicationKeys {
   planCreation(plan: KeyPlan): void;
   /**
-   * Returns the regions that must receive the new version before it encrypts. Throws if the key is
-   * in use, and only another region can rotate it.
+   * Throws if the key is in use, and only another region can rotate it. `destruction` is a request
+   * that also destroys the retired material for secrets.
    */
-  planRotation(plan: KeyPlan, cause: "schedule" | "request" | "force"): readonly string[];
+  planRotation(
+    plan: KeyPlan,
+    cause: "schedule" | "request" | "destruction" | "force",
+  ): ApplicationRotation;
   planDestruction(plan: KeyPlan): void;
   /**
    * Throws if an application may have used the key. The plan of the deletion must call the returned

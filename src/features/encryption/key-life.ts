@@ -5,7 +5,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { encryptionLimits } from "../../contract/limits.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import type { ApplicationKeys, KeyPlan } from "../../core/services/extensions.ts";
+import type { ApplicationKeys, ApplicationRotation, KeyPlan } from "../../core/services/extensions.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { addVersion } from "./material.ts";
@@ -35,8 +35,8 @@ export class KeyLife implements ApplicationKeys {
 
   planRotation(
     { key, records }: KeyPlan,
-    cause: "schedule" | "request" | "force",
-  ): readonly string[] {
+    cause: "schedule" | "request" | "destruction" | "force",
+  ): ApplicationRotation {
     const deps = this.#deps;
     const { versions, usedAt } = records.get(table, key.id) ?? withoutVersions;
     const isAutomatic = cause === "schedule";
@@ -44,16 +44,18 @@ export class KeyLife implements ApplicationKeys {
     if (region !== deps.identity.region && usedAt !== undefined && !isAutomatic) {
       throw refuseCall("kms_rotation_elsewhere", { region });
     }
-    if (versions.length === 0 || !mayCreateVersions(deps, records)) return [];
+    if (versions.length === 0 || !mayCreateVersions(deps, records)) return { awaitedRegions: [] };
     const limit = encryptionLimits.versions;
     if (versions.length >= limit && !isAutomatic) {
+      // No version for applications is ever removed, so a rejection here would be permanent.
+      if (cause === "destruction") return { awaitedRegions: [], onlySecrets: true };
       throw refuseCall("too_many_of_keys", { limit, of: "versions of a key" });
     }
     const awaited = cause === "force" ? [] : otherRegions(deps, records);
     const isActive = awaited.length === 0 && !isAutomatic;
     addVersion(deps, records, key.id, { isActive, isAutomatic, theftAt: this.#job.theftAt });
     if (!isActive) this.checkSoon();
-    return awaited;
+    return { awaitedRegions: awaited };
   }
 
   /** The empty record stays, and tells the other regions not to return their versions. */

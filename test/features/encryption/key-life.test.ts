@@ -43,6 +43,14 @@ async function reconnect(repair: () => void): Promise<void> {
   await regions.settle();
 }
 
+function fillVersions(): Promise<void> {
+  return changeRecords(callOn({ parts: america.parts, clock: regions.fleet.clock }), (records) => {
+    const [first = assert.fail()] = records.get(recordTables.applicationKey, id)?.versions ?? [];
+    const versions = Array.from({ length: 1_000 }, () => first);
+    records.put(recordTables.applicationKey, id, { versions });
+  });
+}
+
 describe("a rotation of a key", () => {
   beforeEach(open);
 
@@ -93,13 +101,33 @@ describe("a rotation of a key", () => {
   });
 
   it("is refused on demand for a key with 1,000 versions", async () => {
-    await changeRecords(callOn({ parts: america.parts, clock: regions.fleet.clock }), (records) => {
-      const [first = assert.fail()] = records.get(recordTables.applicationKey, id)?.versions ?? [];
-      const versions = Array.from({ length: 1_000 }, () => first);
-      records.put(recordTables.applicationKey, id, { versions });
-    });
+    await fillVersions();
 
     await assertRefused(america.call("RotateKeyOnDemand", { keyId }), "too_many_of_keys");
+    const forced = { keyId, destroyRetired: true, force: true };
+    await assertRefused(america.call("RotateKeyOnDemand", forced), "too_many_of_keys");
+  });
+
+  it("destroys the retired material of secrets at 1,000 versions, and says that it adds none", async () => {
+    const ciphertext = await encryptIn(america);
+    await fillVersions();
+
+    const { onlySecrets } = await america.call("RotateKeyOnDemand", { keyId, destroyRetired: true });
+    await passDays(regions, america, 1);
+
+    assert.equal(onlySecrets, true);
+    const { keyMetadata } = await america.call("DescribeKey", { keyId });
+    assert.deepEqual(keyMetadata?.versions?.map(({ version }) => version), [2]);
+    assert.equal((await america.call("DescribeKeyUse", { keyId })).versions?.length, 1_000);
+    assert.equal(await decryptIn(america, ciphertext), "data");
+  });
+
+  it("adds a version on schedule at 1,000 versions", async () => {
+    await fillVersions();
+    await america.call("EnableKeyRotation", { keyId, rotationPeriodInDays: 90 });
+    await passDays(regions, america, 90);
+
+    assert.equal((await america.call("DescribeKeyUse", { keyId })).versions?.length, 1_001);
   });
 
   it("is refused by a follower once the key is used", async () => {

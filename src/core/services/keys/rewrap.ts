@@ -12,6 +12,7 @@ import {
 } from "../../secrets/commands/rewrap-data-keys.ts";
 import { keyIdOf, markOf, type RewrappedDataKey } from "../../secrets/data-keys.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
+import { contentsOf } from "../all-records.ts";
 import { changeRecords } from "../change-records.ts";
 import { putKey } from "./change-key.ts";
 import { keySearch, keyWithId } from "./find-key.ts";
@@ -23,17 +24,13 @@ import { recordTables } from "../../storage/codecs/record-tables.ts";
 /** How many pages one step scans at most without finding work. */
 const maxPages = 16;
 const pageSize = 256;
-/** How many keys' pending rewraps are read at a time; the others wait. */
-const maxWalks = 100;
 
 const { keyRewrap } = recordTables;
 
 /** Takes one step for the first key that needs it; false if none does. */
 export async function rewrapSome(call: RewrapCall): Promise<boolean> {
   const { view } = call.deps.group;
-  const range = { table: keyRewrap.name, prefix: "", after: undefined, limit: maxWalks };
-  for (const { content } of await view.records(range)) {
-    const walk = keyRewrap.decode(content);
+  for await (const [walk] of contentsOf(view, keyRewrap)) {
     const key = keyWithId(keySearch(call.deps), walk.keyId);
     // A disabled key cannot unwrap; its scan resumes when it is enabled.
     if (key === undefined || !mayDo(key, "use")) continue;

@@ -23,6 +23,15 @@ beforeEach(async () => {
   newLeader();
 });
 
+function fillVersions(keyId: string, count: number): Promise<void> {
+  return changeRecords(callOn(node), (records) => {
+    const key = records.get(recordTables.key, keyId) ?? assert.fail();
+    const [first = assert.fail()] = key.versions;
+    const versions = Array.from({ length: count }, (_, at) => ({ ...first, version: at + 1 }));
+    records.put(recordTables.key, keyId, { ...key, versions });
+  });
+}
+
 /** What a leader did not write down is lost with it. */
 function newLeader(): void {
   timers = new SetTimers();
@@ -160,28 +169,56 @@ describe("a rotation", () => {
     assert.deepEqual(node.parts.trail.of("RotateKey"), told);
   });
 
-  it("does not wait for a key that has as many versions as there may be", async () => {
-    const keys = [];
-    for (let made = 0; made < 6; made += 1) keys.push(await withKey(node));
-    const [full = "", ...others] = keys.toSorted();
-    for (const keyId of keys) await node.call("EnableKeyRotation", { keyId });
-    await changeRecords(callOn(node), (records) => {
-      const key = records.get(recordTables.key, full);
-      const [first] = key?.versions ?? [];
-      assert.ok(key && first);
-      const versions = Array.from({ length: 100 }, (_, at) => ({ ...first, version: at + 1 }));
-      records.put(recordTables.key, full, { ...key, versions });
-    });
+  it("goes on by its schedule at the limit of versions, and destroys none", async () => {
+    const keyId = await withKey(node);
+    await node.call("EnableKeyRotation", { keyId });
+    await fillVersions(keyId, 100);
 
     node.clock.advance(366 * day);
     await timers.run();
 
-    const counts = others.map((keyId) => storedKey(node, keyId)?.versions.length);
-    assert.deepEqual(
-      counts,
-      others.map(() => 2),
+    assert.equal(storedKey(node, keyId)?.versions.length, 101);
+    const { keyMetadata } = await node.call("DescribeKey", { keyId });
+    assert.equal(keyMetadata?.nextRotationDate, node.clock.now() + 365 * day);
+  });
+
+  it("is rejected on demand at the limit, until the retired versions are destroyed", async () => {
+    const keyId = await withKey(node);
+    await withSealed(node, "a", keyId);
+    for (let version = 2; version <= 100; version += 1) await node.call("RotateKeyOnDemand", { keyId });
+    await assert.rejects(
+      node.call("RotateKeyOnDemand", { keyId }),
+      /limit of 100 versions.*holdfast key rotate \S+ --destroy-retired/,
     );
-    assert.equal(storedKey(node, full)?.versions.length, 100);
+
+    await node.call("RotateKeyOnDemand", { keyId, destroyRetired: true });
+    await timers.run(2_000);
+
+    assert.deepEqual(sealersOf(node, "a"), [`${keyId}#101`]);
+    assert.equal(storedKey(node, keyId)?.versions.length, 1);
+    assert.equal(await valueOf(node, "a"), "hunter2");
+    await node.call("RotateKeyOnDemand", { keyId });
+  });
+
+  it("is rejected at 1,000 versions even if it would destroy the retired ones", async () => {
+    const keyId = await withKey(node);
+    await fillVersions(keyId, 1_000);
+
+    const rotation = node.call("RotateKeyOnDemand", { keyId, destroyRetired: true });
+    await assertRefused(rotation, "too_many_of_keys", { limit: 1_000, of: "versions of a key" });
+  });
+
+  it("rewraps a key behind any number of disabled keys that wait for theirs", async () => {
+    const keyIds = [];
+    for (let made = 0; made < 101; made += 1) keyIds.push(await withKey(node));
+    const [last = assert.fail(), ...earlier] = keyIds.toSorted().toReversed();
+    await withSealed(node, "a", last);
+    for (const keyId of keyIds) await node.call("RotateKeyOnDemand", { keyId });
+    for (const keyId of earlier) await node.call("DisableKey", { keyId });
+
+    await timers.run(2_000);
+
+    assert.deepEqual(sealersOf(node, "a"), [`${last}#2`]);
   });
 
   it("has every data key sealed again, 256 at a time, and no value", async () => {
