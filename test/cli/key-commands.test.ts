@@ -74,3 +74,43 @@ describe("holdfast key", () => {
     }
   });
 });
+
+describe("holdfast key, with other regions and a full key", () => {
+  let bench: CommandBench;
+  const regions = [
+    { region: "eu-west-1", keyState: "PendingDeletion" },
+    { region: "ap-south-1" },
+    { region: "us-west-2", keyState: "Disabled" },
+    { region: "eu-north-1", keyState: "Destroyed" },
+  ];
+  before(async () => {
+    const keyId = "arn:aws:kms:us-east-1:000000000000:key/k";
+    bench = await CommandBench.open(() => Promise.resolve({ keyId, regions, onlySecrets: true }));
+  });
+  after(async () => {
+    await bench[Symbol.asyncDispose]();
+  });
+
+  it("restore prints the command for each region that may still destroy the key", async () => {
+    const { exitCode, stderr } = await bench.holdfast("key restore alias/a");
+
+    assert.equal(exitCode, 0);
+    assert.match(stderr, /eu-west-1 will still destroy the key.*holdfast key restore k$/m);
+    assert.match(stderr, /ap-south-1 does not respond.*holdfast key restore k$/m);
+    assert.match(stderr, /eu-north-1 has already destroyed/);
+    assert.doesNotMatch(stderr, /us-west-2/);
+  });
+
+  it("disable names only the region that cannot hear of it", async () => {
+    const { exitCode, stderr } = await bench.holdfast("key disable alias/a");
+
+    assert.equal(exitCode, 0);
+    assert.match(stderr, /^Warning: ap-south-1 does not respond.*key disable alias\/a\n$/);
+  });
+
+  it("rotate says if applications got no new version", async () => {
+    const { stderr } = await bench.holdfast("key rotate alias/a --destroy-retired");
+
+    assert.match(stderr, /Only the material for secrets was rotated/);
+  });
+});

@@ -138,13 +138,28 @@ function sectionsOf(use: DescribeKeyUseResponse, json: NonNullable<Output["json"
   ];
 }
 
+export async function warnOfSilentRegions(
+  client: HoldfastClient,
+  keyId: string,
+  self: Command,
+): Promise<void> {
+  const use = await fetchUse(client, { keyId });
+  const warnings = (use?.regions ?? [])
+    .filter(({ keyState }) => keyState === undefined)
+    .map(
+      ({ region }) =>
+        `${region} does not respond, and can use the key until it is in contact again. If it still serves clients, run there: ${commandLine("key disable", keyId)}`,
+    );
+  printEachWarning(warnings, self);
+}
+
 /** A key is destroyed in each region separately, so that one mistake cannot lose it everywhere. */
 export async function warnOfDeletion(
   client: HoldfastClient,
   arn: string,
   self: Command,
 ): Promise<void> {
-  const keyId = arn.replace(/^.*\//, "");
+  const keyId = keyIdIn(arn);
   const use = await fetchUse(client, { keyId });
   if (use === undefined) return;
   const others = use.regions.filter(({ keyState = "" }) =>
@@ -160,4 +175,29 @@ export async function warnOfDeletion(
     ],
     self,
   );
+}
+
+/** Each region also cancels its own deletion. A region that does not respond may have one. */
+export async function warnOfRemainingDeletions(
+  client: HoldfastClient,
+  arn: string,
+  self: Command,
+): Promise<void> {
+  const keyId = keyIdIn(arn);
+  const restore = commandLine("key restore", keyId);
+  const use = await fetchUse(client, { keyId });
+  const warnings = (use?.regions ?? []).flatMap(({ region, keyState }) => {
+    if (keyState === "PendingDeletion") {
+      return `${region} will still destroy the key. To keep it, run there: ${restore}`;
+    }
+    if (keyState === "Destroyed") return `${region} has already destroyed its copy of the key.`;
+    return keyState === undefined
+      ? `${region} does not respond. If the key was deleted there too, run there: ${restore}`
+      : [];
+  });
+  printEachWarning(warnings, self);
+}
+
+function keyIdIn(arn: string): string {
+  return arn.replace(/^.*\//, "");
 }

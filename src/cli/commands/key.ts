@@ -21,11 +21,17 @@ import {
   type PlanOptions,
   type PolicyOptions,
 } from "../core/input.ts";
-import { formatOf, reply, type Output } from "../core/output.ts";
+import { formatOf, printWarning, reply, type Output } from "../core/output.ts";
 import { days } from "../core/time.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { dataCommands, keyArgument } from "./key-data.ts";
-import { showCreatedKey, showKey, warnOfDeletion } from "./key-use.ts";
+import {
+  showCreatedKey,
+  showKey,
+  warnOfDeletion,
+  warnOfRemainingDeletions,
+  warnOfSilentRegions,
+} from "./key-use.ts";
 import { confirmAliasChange } from "./used-keys.ts";
 
 interface KeyOptions {
@@ -112,9 +118,11 @@ export const commands = [
 
   command("key disable", "disable a key, so that it neither encrypts nor decrypts", example)
     .argument(...keyArgument)
-    .call(async (client, keyId: string) =>
-      reply("DisableKeyResponse", await client.disableKey({ keyId }), `${keyId} is disabled.`),
-    ),
+    .call(async (client, keyId: string, _options: object, self: Command) => {
+      const message = await client.disableKey({ keyId });
+      await warnOfSilentRegions(client, keyId, self);
+      return reply("DisableKeyResponse", message, `${keyId} is disabled.`);
+    }),
 
   command(
     "key rotate",
@@ -147,9 +155,11 @@ export const commands = [
   command("key restore", "cancel a key's deletion; the key stays disabled", example)
     .alias("cancel-deletion")
     .argument(...keyArgument)
-    .call(async (client, keyId: string) => {
+    .call(async (client, keyId: string, _options: object, self: Command) => {
+      const message = await client.cancelKeyDeletion({ keyId });
+      await warnOfRemainingDeletions(client, message.keyId ?? keyId, self);
       const text = `Cancelled the deletion. The key is disabled; run: ${commandLine("key enable", keyId)}`;
-      return reply("CancelKeyDeletionResponse", await client.cancelKeyDeletion({ keyId }), text);
+      return reply("CancelKeyDeletionResponse", message, text);
     }),
 
   group("key alias", "manage key aliases"),
@@ -241,6 +251,10 @@ async function rotateKey(
     destroyRetired,
     force,
   });
+  if (message.onlySecrets === true) {
+    const warning = `Only the material for secrets was rotated, because ${keyId} has reached its limit of versions for applications. Automatic rotation still adds versions for them.`;
+    printWarning(warning, self);
+  }
   if (awaitedRegions.length === 0) return reply("RotateKeyOnDemandResponse", message);
   const output = reply("RotateKeyOnDemandResponse", { ...message, awaitedRegions });
   const text = `Applications encrypt with the new version once it has reached ${awaitedRegions.join(", ")}. ${quotedCommand("key show", keyId)} says when.`;

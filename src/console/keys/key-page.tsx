@@ -87,7 +87,8 @@ function StateActions({ keyId, of }: KeyProps): ReactNode {
         label="Cancel deletion"
         success="Cancelled the deletion."
       >
-        The key stays disabled until you enable it.
+        The key stays disabled until you enable it. If you scheduled its deletion in other regions
+        too, cancel it in each of them.
       </ChangeButton>
     );
   }

@@ -36,6 +36,11 @@ export const keyErrors = {
     invalidKeyState,
     ({ keyId, state }) => `The key ${keyId} ${keyStates[state]}.`,
   ),
+  kms_enabling_elsewhere: error<{ keyId: string; region: string }>(
+    invalidKeyState,
+    ({ keyId, region }) =>
+      `A disabled key is disabled for all regions, and only ${region} can enable it. Run ${quotedCommand("key enable", keyId)} there. If that region is lost, fail over first.`,
+  ),
   kms_key_of_region: error(
     ["FAILED_PRECONDITION", "UnsupportedOperationException"],
     "The region's default key can only be rotated. Create a key of your own to manage it.",

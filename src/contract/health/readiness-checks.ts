@@ -134,6 +134,17 @@ export const readiness = {
       ["from", "wait until nothing is pending, or else check the load and disks of both leaders"],
     ],
   },
+  key_deletion_pending: {
+    names: ["ListKeys"],
+    summary: "Keys that TO will destroy, although FROM keeps them",
+    fixes: [["to", commandLine("key restore", "KEY")]],
+  },
+  key_not_disabled: {
+    isWarning: true,
+    names: ["ListKeys"],
+    summary: "Keys that are disabled in FROM, but still work in TO",
+    fixes: [["to", commandLine("key disable", "KEY")]],
+  },
   key_unusable: {
     names: ["ListKeys"],
     summary: "Keys of replicas that are disabled or missing in TO",

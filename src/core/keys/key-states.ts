@@ -44,14 +44,24 @@ export function moved(
   return accept({ ...key, state, deletion: undefined }, undefined);
 }
 
-/** Whether the key's managing region has disabled it in all regions that share its identities. */
+/** Whether some region has disabled the key for all regions that share its identities. */
 export function isDisabledEverywhere({ stateCount = 0 }: Pick<Key, "stateCount">): boolean {
   return stateCount % 2 === 1;
 }
 
-/** The next `stateCount`, which replicates the key's state: even if enabled, otherwise odd. */
-export function nextStateCount(key: Key): number {
-  return (key.stateCount ?? 0) + (isDisabledEverywhere(key) === mayDo(key, "use") ? 1 : 2);
+/**
+ * The next `stateCount`, which replicates the key's state: even if enabled, otherwise odd.
+ *
+ * Two regions can count without knowing of each other. Suppose that the primary disables a key and
+ * enables it again, and later a standby that has heard of neither disables it. The standby's count
+ * must be the higher one, so a disabling advances to at least the current time. An enabling only
+ * steps past the count that its region knows.
+ */
+export function nextStateCount(key: Key, now: EpochMs): number {
+  const { stateCount = 0 } = key;
+  if (mayDo(key, "use")) return isDisabledEverywhere(key) ? stateCount + 1 : stateCount;
+  const count = Math.max(stateCount + 1, now);
+  return isDisabledEverywhere({ stateCount: count }) ? count : count + 1;
 }
 
 /**

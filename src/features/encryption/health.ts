@@ -8,8 +8,10 @@ import { dayMs } from "../../core/secrets/limits.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import type { Checks } from "../../core/services/extensions.ts";
 import type { BackupStatus } from "../../generated/public-contract.ts";
+import type { Key } from "../../generated/record-types.ts";
 import { isBackedUp } from "./backups.ts";
 import { warnOfDeletions } from "./deletion-warnings.ts";
+import { compareStates, listManagedKeys } from "./state-differences.ts";
 import { listUsedKeys, type UsedKey } from "./used-keys.ts";
 import { waitingVersions } from "./versions.ts";
 
@@ -68,9 +70,12 @@ export interface KeyReadiness {
   /** Each names a key, and why the standby cannot use it. */
   readonly unusable: readonly string[];
   readonly withoutBackup: readonly string[];
+  /** The keys that only the standby will destroy, and those that only the standby has enabled. */
+  readonly doomed: readonly string[];
+  readonly enabled: readonly string[];
 }
 
-/** Assesses the used keys for the loss of this region. A key that is disabled here is left out. */
+/** Assesses the keys for the loss of this region. A key disabled here need not be usable. */
 export async function assessKeys(
   deps: ServiceDeps,
   standby: string,
@@ -78,10 +83,13 @@ export async function assessKeys(
 ): Promise<KeyReadiness> {
   const used = await listUsedKeys(deps);
   const enabled = used.filter(({ key }) => mayDo(key, "use"));
-  const keyIds = enabled.map(({ key }) => key.id);
-  const reports = await deps.extensions.keyReports[0]?.(standby, keyIds);
+  const managed = await listManagedKeys(deps, standby);
+  const keyIds = new Set([...enabled.map(({ key }) => key.id), ...managed.map(({ id }) => id)]);
+  const reports = await deps.extensions.keyReports[0]?.(standby, [...keyIds]);
+  const differences = compareStates(managed, reports);
   // The assessment has its own finding for a region that does not respond.
   const unusable = (reports ? enabled : []).flatMap(({ key, name, application }) => {
+    if (differences.doomed.some(({ id }) => id === key.id)) return [];
     const { state = "", versionIds = [] } = reports?.get(key.id) ?? {};
     if (state !== "Enabled") {
       return `${name}: ${state === "" ? "it is absent" : `its state is ${state}`}`;
@@ -91,7 +99,13 @@ export async function assessKeys(
     );
     return lacksOne ? `${name}: it lacks a version` : [];
   });
-  return { unusable, withoutBackup: lackingBackup(used, backup) };
+  const nameOf = ({ aliases, id }: Key): string => aliases[0] ?? id;
+  return {
+    unusable,
+    withoutBackup: lackingBackup(used, backup),
+    doomed: differences.doomed.map(nameOf),
+    enabled: differences.enabled.map(nameOf),
+  };
 }
 
 /** Names the used keys with a version that is newer than the last contact with a standby. */

@@ -5,7 +5,11 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { encryptionLimits } from "../../contract/limits.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import type { ApplicationKeys, ApplicationRotation, KeyPlan } from "../../core/services/extensions.ts";
+import type {
+  ApplicationKeys,
+  ApplicationRotation,
+  KeyPlan,
+} from "../../core/services/extensions.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { addVersion } from "./material.ts";

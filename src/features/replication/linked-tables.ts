@@ -10,6 +10,7 @@ import { defaultKeyAlias } from "../../core/keys/keyring-record.ts";
 import { isDisabledEverywhere, mayDo, withStateCount } from "../../core/keys/key-states.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
 import { putKey } from "../../core/services/keys/change-key.ts";
+import { disabledKeyKind, enforceKeyRevocation } from "../../core/services/keys/shared-state.ts";
 import { isSameRecord, mergePerson } from "../people/api.ts";
 import { distrustStolen } from "../../core/services/regions/distrust.ts";
 import { MalformedBytesError } from "../../core/storage/codecs/internal-codec.ts";
@@ -250,7 +251,10 @@ function markSent({ records }: RecordTarget, id: string): void {
   if (records.get(recordTables.personUnsent, id)) records.remove(recordTables.personUnsent, id);
 }
 
-/** The source has applied each to the shared records. A theft also concerns this region's links. */
+/**
+ * The source has applied each to the shared records. A theft also concerns this region's links, and
+ * a disabled key may be one that the source has destroyed, and no longer sends.
+ */
 const revocations: LinkedTable = {
   ...identical(recordTables.revocation),
   since: 1,
@@ -258,6 +262,7 @@ const revocations: LinkedTable = {
     const received = recordTables.revocation.decode(packed);
     records.put(recordTables.revocation, id, received);
     if (received.kind === "region-stolen") distrustStolen(records, received);
+    if (received.kind === disabledKeyKind) enforceKeyRevocation(records, received.subject);
   },
 };
 

@@ -92,6 +92,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   kms_grant_token_invalid: "InvalidGrantTokenException",
   kms_dry_run: "DryRunOperationException",
   kms_key_not_ready: ["KeyUnavailableException", 500],
+  kms_enabling_elsewhere: "KMSInvalidStateException",
   kms_rotation_elsewhere: "UnsupportedOperationException",
   kms_key_has_data: "KMSInvalidStateException",
   kms_grant_not_found: "NotFoundException",

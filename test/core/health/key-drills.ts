@@ -2,6 +2,7 @@
 import { epochMs } from "../../../src/base/ids.ts";
 import type { Drill } from "./drill.ts";
 import type { SimulatedSite } from "./simulated-site.ts";
+import { storeLocalState } from "../../features/replication/local-key-state.ts";
 
 const keyId = "alias/sops";
 
@@ -61,11 +62,36 @@ export const keyDrills: readonly Drill<SimulatedSite>[] = [
     remedy: backUp,
   },
   {
+    check: "readiness/key_deletion_pending",
+    when: "a key that was deleted in both regions, and restored in one",
+    cause: async ({ america, europe, regions }) => {
+      await america.call("CreateKey", { aliasName: keyId });
+      await regions.settle();
+      for (const region of [america, europe]) await region.call("ScheduleKeyDeletion", { keyId });
+      await regions.settle();
+      await america.call("CancelKeyDeletion", { keyId });
+    },
+    prints: /will destroy, although [^]*^ {2}alias\/sops$/m,
+    remedy: (_site, follow) => follow("key restore", { KEY: keyId }),
+  },
+  {
+    check: "readiness/key_not_disabled",
+    when: "a disabled key that an earlier release has enabled in the other region",
+    cause: async ({ america, europe, regions }) => {
+      await america.call("CreateKey", { aliasName: keyId });
+      await america.call("DisableKey", { keyId });
+      await regions.settle();
+      await storeLocalState(regions.fleet, europe.name, keyId, "Enabled");
+    },
+    prints: /but still work in [^]*^ {2}alias\/sops$/m,
+    remedy: (_site, follow) => follow("key disable", { KEY: keyId }),
+  },
+  {
     check: "readiness/application_key_unusable",
     when: "a used key that is disabled in the other region",
     cause: async (site) => {
       await useKey(site);
-      await site.europe.call("DisableKey", { keyId });
+      await storeLocalState(site.regions.fleet, site.europe.name, keyId, "Disabled");
     },
     prints: /^ {2}alias\/sops: its state is Disabled$/m,
     remedy: (_site, follow) => follow("key enable", { KEY: keyId }),

@@ -136,6 +136,8 @@ const readinessRows: Readonly<Record<CheckOf<"readiness">, RegionLoss>> = {
   environment_source_missing: sealed,
   failed_replica: sealed,
   lagging_replica: sealed,
+  key_deletion_pending: noLink,
+  key_not_disabled: noLink,
   key_unusable: noLink,
   application_key_unusable: noLink,
   application_key_without_backup: noLink,

@@ -16,6 +16,7 @@ import { createWithKey, signingKey, standbyDrills } from "./standby-drills.ts";
 import type { SimulatedSite } from "./simulated-site.ts";
 import { shippingDrills } from "./shipping-drills.ts";
 import { expiryDrill } from "./expiry-drill.ts";
+import { storeLocalState } from "../../features/replication/local-key-state.ts";
 
 type Step = (site: SimulatedSite) => unknown;
 
@@ -347,7 +348,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
       const keyId = await regions.createKey();
       await regions.create("db", { kmsKeyId: keyId });
       await regions.protect();
-      await europe.call("DisableKey", { keyId });
+      await storeLocalState(regions.fleet, europe.name, keyId, "Disabled");
     },
     prints: /Keys of replicas that are disabled/,
     remedy: async (site, follow) => follow("key enable", { KEY: await site.keyOf("db") }),

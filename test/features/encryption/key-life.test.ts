@@ -5,6 +5,7 @@ import { epochMs } from "../../../src/base/ids.ts";
 import { ownFeatureLevel } from "../../../src/core/machine/feature-level.ts";
 import { allOf } from "../../../src/core/services/all-records.ts";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
+import { putRevocation } from "../../../src/core/services/regions/revocation-records.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 import { callOn } from "../../core/services/access/known-user.ts";
 import { administrator, assertRefused } from "../../core/services/service-node.ts";
@@ -112,12 +113,18 @@ describe("a rotation of a key", () => {
     const ciphertext = await encryptIn(america);
     await fillVersions();
 
-    const { onlySecrets } = await america.call("RotateKeyOnDemand", { keyId, destroyRetired: true });
+    const { onlySecrets } = await america.call("RotateKeyOnDemand", {
+      keyId,
+      destroyRetired: true,
+    });
     await passDays(regions, america, 1);
 
     assert.equal(onlySecrets, true);
     const { keyMetadata } = await america.call("DescribeKey", { keyId });
-    assert.deepEqual(keyMetadata?.versions?.map(({ version }) => version), [2]);
+    assert.deepEqual(
+      keyMetadata?.versions?.map(({ version }) => version),
+      [2],
+    );
     assert.equal((await america.call("DescribeKeyUse", { keyId })).versions?.length, 1_000);
     assert.equal(await decryptIn(america, ciphertext), "data");
   });
@@ -257,9 +264,24 @@ describe("the deletion of a key", () => {
     assert.equal(await statesIn(europe, id), "encrypts");
   });
 
+  it("is one finding of readiness while only the standby will destroy a used key", async () => {
+    await encryptIn(america);
+    await regions.settle();
+    await remove(europe, true);
+
+    const { findings = [] } = await america.call("CheckReadiness", { to });
+
+    assert.deepEqual(
+      findings.map(({ kind, examples }) => [kind, examples]),
+      [["key_deletion_pending", [keyId]]],
+    );
+  });
+
   it("makes a follower drop the versions that arrive later", async () => {
     await remove(europe, true);
     await passDays(regions, europe, 8);
+    await regions.settle();
+    await america.call("EnableKey", { keyId });
     await america.call("RotateKeyOnDemand", { keyId });
     await replicateAndActivate();
 
@@ -282,6 +304,23 @@ describe("a primary region that was cut off", () => {
 
     assert.equal(await decryptIn(europe, ciphertext), "data");
     assert.equal(await decryptIn(america, await encryptIn(europe, "alias/late")), "data");
+  });
+
+  it("returns a key as disabled if the new primary already has its revocation", async () => {
+    const repair = cutLink(regions);
+    const { keyMetadata } = await america.call("CreateKey", { aliasName: "alias/late" });
+    await europe.call("FailOver", { from });
+    // A third region would have reported this record.
+    const subject = keyMetadata?.keyId ?? assert.fail();
+    await changeRecords(callOn({ parts: europe.parts, clock: regions.fleet.clock }), (records) => {
+      putRevocation(records, { kind: "kms-key-disabled", subject, holder: "", count: 1, at: 0 });
+    });
+
+    await reconnect(repair);
+
+    for (const region of [america, europe]) {
+      await assertRefused(encryptIn(region, "alias/late"), "kms_key_state");
+    }
   });
 
   it("does not take an alias that the new primary has given to another key", async () => {

@@ -5,7 +5,7 @@
 // responses call `keyMaterialId`, and a region has it if it decrypts a ciphertext of that version.
 // A region must keep each version until it loses its disks, and a restore must bring back each one
 // that the region had at the backup. A ciphertext is excused only if no region has its version
-// right after such a loss.
+// right after such a loss. key-state-model.ts adds the states of keys.
 import assert from "node:assert/strict";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
@@ -14,9 +14,10 @@ import type { KeptState } from "../../support/kept-state.ts";
 import { Chance } from "../../simulation/chance.ts";
 import { FleetInProcess, orRefused } from "../replication/fleet-in-process.ts";
 import type { RegionInProcess } from "../replication/region-in-process.ts";
+import { KeyStateModel } from "./key-state-model.ts";
 
 const names = ["us-east-1", "eu-west-1", "ap-south-1"];
-const stepCount = 45;
+const stepCount = 60;
 
 interface Kept {
   readonly keyId: string;
@@ -34,6 +35,8 @@ export interface PlayCounts {
   checked: number;
   excused: number;
   versions: number;
+  /** The keys that had to be disabled in every region. */
+  disabled: number;
 }
 
 export async function playWithKeys(seed: number, regionCount: number): Promise<PlayCounts> {
@@ -50,6 +53,7 @@ class KeyPlay {
   readonly log: string[] = [];
   readonly #fleet: FleetInProcess;
   readonly #random: Chance;
+  readonly #states: KeyStateModel;
   readonly #keyIds: string[] = [];
   readonly #backups = new Map<string, Backup[]>();
   /** The versions that each region was last seen to have. */
@@ -62,6 +66,7 @@ class KeyPlay {
   constructor(fleet: FleetInProcess, seed: number) {
     this.#fleet = fleet;
     this.#random = new Chance(seed);
+    this.#states = new KeyStateModel(fleet, this.#random, this.log);
     fleet.network = async (sent, deliver) => {
       const isCut = [sent.from, sent.to].includes(this.#cutOff ?? "");
       if (isCut) throw new RegionUnreachable("the link is down");
@@ -77,6 +82,7 @@ class KeyPlay {
       await first.call("ShareIdentities", { region: other.name });
       await other.call("FollowIdentities", { region: first.name });
     }
+    await this.#states.create(first);
     await this.#replicate();
     await this.#create(first);
     const steps = this.#steps();
@@ -98,6 +104,11 @@ class KeyPlay {
       ["encrypt", 12, (region) => this.#encrypt(region)],
       ["rotate", 4, (region) => region.call("RotateKeyOnDemand", { keyId: this.#anyKey() })],
       ["force a rotation", 3, (region) => this.#forceRotation(region)],
+      ["create a key to switch", 1, (region) => this.#states.create(region)],
+      ["disable", 5, (region) => this.#states.disable(region)],
+      ["enable", 7, (region) => this.#states.enable(region)],
+      ["delete", 2, (region) => this.#states.delete(region)],
+      ["cancel a deletion", 3, (region) => this.#states.cancelDeletion(region)],
       ["run the leader's job", 3, (region) => region.encryption.runJob()],
       ["send one round", 5, (region) => this.#sendOnce(region)],
       ["replicate", 3, () => this.#replicate()],
@@ -284,6 +295,7 @@ class KeyPlay {
     const left = this.#kept.filter(({ version }) => surviving.has(version));
     this.#excused += this.#kept.length - left.length;
     this.#kept = left;
+    await this.#states.excuseLost(name);
   }
 
   async #heal(): Promise<void> {
@@ -323,7 +335,8 @@ class KeyPlay {
       assert.equal(current.size, 1, "all regions encrypt with one version");
     }
     const versions = new Set(this.#kept.map(({ version }) => version)).size;
-    return { checked: this.#kept.length, excused: this.#excused, versions };
+    const disabled = await this.#states.check(() => this.#replicate());
+    return { checked: this.#kept.length, excused: this.#excused, versions, disabled };
   }
 }
 

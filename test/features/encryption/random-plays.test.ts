@@ -1,23 +1,15 @@
-// `SEED=n` plays one seed alone, and `SEEDS=n` so many.
+// One seed of each play with keys. many-plays.test.ts has further seeds.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { playWithKeys } from "./key-play.ts";
 
-const { SEED, SEEDS = "12" } = process.env;
-const seeds =
-  SEED === undefined ? Array.from({ length: Number(SEEDS) }, (_, at) => at + 1) : [Number(SEED)];
-
 describe("regions that use keys amid failovers, restores and rebuilds", () => {
   for (const regionCount of [2, 3]) {
-    it(`keep every ciphertext, with ${regionCount} regions`, async () => {
-      let checked = 0;
-      let excused = 0;
-      for (const seed of seeds) {
-        const counts = await playWithKeys(seed, regionCount);
-        checked += counts.checked;
-        excused += counts.excused;
-      }
-      assert.ok(SEED !== undefined || checked > 4 * excused, "most ciphertexts are checked");
+    it(`keep every ciphertext and every disabling, with ${regionCount} regions`, async () => {
+      const { checked, disabled } = await playWithKeys(1, regionCount);
+
+      assert.ok(checked > 0, "a ciphertext is checked");
+      assert.ok(disabled > 0, "a disabled key is checked");
     });
   }
 });

@@ -5,6 +5,7 @@ import type { DraftOf } from "../../../src/contract/operations.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { orRefused, versionToken } from "./fleet-in-process.ts";
 import { ProtectedFleet, to } from "./protected-fleet.ts";
+import { storeLocalState } from "./local-key-state.ts";
 
 type Changes = NonNullable<DraftOf<"ChangeSecrets">["changes"]>;
 
@@ -139,7 +140,7 @@ describe("an atomic batch on its way to another region", () => {
     const keyId = await regions.createKey();
     await regions.create("b/keyed", { kmsKeyId: keyId });
     await regions.settle();
-    await regions.europe.call("DisableKey", { keyId });
+    await storeLocalState(regions.fleet, to, keyId, "Disabled");
     await apply(1, ["b/plain", "b/keyed"]);
     await regions.settle();
     const { tornBatches = [] } = await regions.europe.call("FailOver", { dryRun: true });

@@ -9,6 +9,7 @@ import { policyText } from "../../core/access/example-policy.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { allow, deny, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
 import { RegionInProcess } from "./region-in-process.ts";
+import { storeLocalState } from "./local-key-state.ts";
 
 let regions: ProtectedFleet;
 let [america, europe] = [] as unknown as [RegionInProcess, RegionInProcess];
@@ -192,7 +193,7 @@ describe("a failback", () => {
     const value = { secretString: "keyed", clientRequestToken: randomUUID() };
     await europe.call("UpdateSecret", { secretId: "app/db", kmsKeyId: keyId, ...value });
     await regions.settle();
-    await america.call("DisableKey", { keyId });
+    await storeLocalState(regions.fleet, from, keyId, "Disabled");
     assert.match(
       (await regions.failBack()).problems?.join() ?? "",
       new RegExp(`${keyId} is not usable`),

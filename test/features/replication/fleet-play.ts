@@ -16,6 +16,7 @@ import { documentsIn, PlayEnding } from "./play-ending.ts";
 import { PlayRevocations } from "./play-revocations.ts";
 import { PlayRotation, rotatedNames } from "./play-rotation.ts";
 import { RegionInProcess } from "./region-in-process.ts";
+import { storeLocalState } from "./local-key-state.ts";
 
 /** Between two things that happen, at most; half of it on average. */
 const stepMsMost = 60_000;
@@ -291,10 +292,12 @@ export class FleetPlay {
     this.#marks.delete(`${region.name} ${secret.arn}`);
   }
 
+  /** Makes replicas fail in one region alone. The plays with keys disable them for all regions. */
   async #switchKey(region: RegionInProcess): Promise<void> {
-    const key = { keyId: this.#keys.get(region.name) ?? "" };
-    const { keyMetadata } = await region.call("DescribeKey", key);
-    await region.call(keyMetadata?.keyState === "Enabled" ? "DisableKey" : "EnableKey", key);
+    const keyId = this.#keys.get(region.name) ?? assert.fail();
+    const { keyMetadata } = await region.call("DescribeKey", { keyId });
+    if (keyMetadata?.keyState !== "Enabled") await this.#enableKey(region);
+    else await storeLocalState(this.#fleet, region.name, keyId, "Disabled");
   }
 
   /** Whoever was forgotten may be introduced again, or stay unknown until the end. */

@@ -4,6 +4,10 @@ import { withArnsIn } from "../../../src/core/services/regions/stand-in.ts";
 import { versionToken } from "./fleet-in-process.ts";
 import { allow, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
 import { RegionInProcess } from "./region-in-process.ts";
+import { storeLocalState } from "./local-key-state.ts";
+import { assertRefused } from "../../core/services/service-node.ts";
+import { cutLink, passDays } from "../encryption/key-fleet.ts";
+import { undoneChanges } from "../../../src/core/services/regions/access-changes.ts";
 
 let regions: ProtectedFleet;
 let america: RegionInProcess;
@@ -64,6 +68,18 @@ describe("a key that is disabled in the region that manages it", () => {
     assert.deepEqual(await readable(), []);
   });
 
+  it("stays disabled in both regions if a failover has lost its enabling, which is listed", async () => {
+    await america.call("DisableKey", { keyId });
+    await regions.settle();
+    await america.call("EnableKey", { keyId });
+    await europe.call("FailOver", {});
+
+    assert.deepEqual(await readable(), []);
+    assert.deepEqual(await undoneChanges(america.parts.group.view), [
+      `holdfast key enable ${keyId}`,
+    ]);
+  });
+
   it("does not keep its secrets from a failback", async () => {
     await europe.call("FailOver", {});
     await europe.call("DisableKey", { keyId });
@@ -82,10 +98,10 @@ describe("a key that is disabled in the region that manages it", () => {
     assert.equal(await outcomeOf(write), "ok");
   });
 
-  it("is disabled again, by the same command, in a follower that enabled it", async () => {
+  it("is disabled again, by the same command, in a follower where an earlier release enabled it", async () => {
     await america.call("DisableKey", { keyId });
     await regions.settle();
-    await europe.call("EnableKey", { keyId });
+    await storeLocalState(regions.fleet, to, keyId, "Enabled");
     assert.deepEqual(await readable(), [to]);
 
     await america.call("DisableKey", { keyId });
@@ -101,12 +117,105 @@ describe("a key that is disabled in the region that manages it", () => {
 });
 
 describe("a key that a follower has disabled", () => {
-  it("stays disabled there alone, through other changes of the key", async () => {
+  it("is disabled everywhere, until the managing region enables it", async () => {
     await europe.call("DisableKey", { keyId });
-    await america.call("UpdateKeyDescription", { keyId, description: "other" });
+    assert.deepEqual(await readable(), []);
+
+    await america.call("EnableKey", { keyId });
+    assert.deepEqual(await readable(), [from, to]);
+  });
+
+  it("stays disabled through a failover and a failback", async () => {
+    const repair = cutLink(regions);
+    await europe.call("DisableKey", { keyId });
+    await europe.call("FailOver", { from });
+    repair();
+    await regions.settle();
+    await regions.failBack();
+
+    assert.deepEqual(await readable(), []);
+  });
+
+  it("is not enabled by an earlier enabling that the follower had not received", async () => {
+    await america.call("DisableKey", { keyId });
+    await america.call("EnableKey", { keyId });
+    regions.fleet.clock.advance(1_000);
+    await europe.call("DisableKey", { keyId });
+
+    assert.deepEqual(await readable(), []);
+  });
+
+  it("is not enabled by a region that has yet to hear of it", async () => {
+    await europe.call("DisableKey", { keyId });
     await america.call("EnableKey", { keyId });
 
+    assert.deepEqual(await readable(), []);
+  });
+
+  it("cannot be enabled there, and the error names the managing region", async () => {
+    await europe.call("DisableKey", { keyId });
+    const facts = { keyId, region: from };
+    await assertRefused(europe.call("EnableKey", { keyId }), "kms_enabling_elsewhere", facts);
+
+    cutLink(regions);
+    await assertRefused(europe.call("EnableKey", { keyId }), "kms_enabling_elsewhere", facts);
+  });
+
+  it("can be enabled there if an earlier release disabled it there alone", async () => {
+    await storeLocalState(regions.fleet, to, keyId, "Disabled");
     assert.deepEqual(await readable(), [from]);
+
+    await europe.call("EnableKey", { keyId });
+    assert.deepEqual(await readable(), [from, to]);
+  });
+
+  it("can be enabled there if no other region has the key", async () => {
+    const own = { keyId: (await europe.call("CreateKey", {})).keyMetadata?.keyId ?? assert.fail() };
+    await europe.call("DisableKey", own);
+    await regions.settle();
+    await europe.call("EnableKey", own);
+    await regions.settle();
+
+    assert.equal((await europe.call("DescribeKey", own)).keyMetadata?.keyState, "Enabled");
+  });
+});
+
+describe("the schedule of a key's rotation", () => {
+  it("cannot be changed in a follower, where the next transfer would replace it", async () => {
+    await america.call("EnableKeyRotation", { keyId, rotationPeriodInDays: 90 });
+    await regions.settle();
+
+    await assertRefused(europe.call("DisableKeyRotation", { keyId }), "identities_elsewhere");
+    await assertRefused(europe.call("EnableKeyRotation", { keyId }), "identities_elsewhere");
+    await europe.call("EnableKeyRotation", { keyId, rotationPeriodInDays: 90 });
+  });
+});
+
+describe("the readiness of a standby", () => {
+  async function findings() {
+    await regions.settle();
+    const { findings = [], warnings = [] } = await america.call("CheckReadiness", { to });
+    return [...findings, ...warnings]
+      .filter(({ kind }) => kind?.startsWith("key_"))
+      .map(({ kind, examples }) => [kind, examples]);
+  }
+
+  it("names a key that only the standby will destroy", async () => {
+    for (const region of [america, europe]) {
+      await region.call("ScheduleKeyDeletion", { keyId, force: true });
+    }
+    assert.deepEqual(await findings(), []);
+
+    await america.call("CancelKeyDeletion", { keyId });
+    assert.deepEqual(await findings(), [["key_deletion_pending", [keyId]]]);
+  });
+
+  it("names a disabled key that an earlier release has enabled in the standby", async () => {
+    await america.call("DisableKey", { keyId });
+    await regions.settle();
+    await storeLocalState(regions.fleet, to, keyId, "Enabled");
+
+    assert.deepEqual(await findings(), [["key_not_disabled", [keyId]]]);
   });
 });
 
@@ -131,6 +240,32 @@ describe("scheduling a key's deletion", () => {
     assert.deepEqual(await readable(), []);
     assert.equal((await europe.call("DescribeKey", { keyId })).keyMetadata?.keyState, "Disabled");
     await america.call("CancelKeyDeletion", { keyId });
+    await america.call("EnableKey", { keyId });
+    assert.deepEqual(await readable(), [from, to]);
+  });
+
+  it("disables the key in a follower that was away until the key was destroyed", async () => {
+    await america.call("ScheduleKeyDeletion", { keyId, force: true, pendingWindowInDays: 7 });
+    await passDays(regions, america, 8);
+
+    assert.deepEqual(await readable(), []);
+  });
+
+  it("lets a follower enable its copy once the managing region has destroyed the key", async () => {
+    await america.call("ScheduleKeyDeletion", { keyId, force: true, pendingWindowInDays: 7 });
+    await regions.settle();
+    await assertRefused(europe.call("EnableKey", { keyId }), "kms_enabling_elsewhere");
+    await passDays(regions, america, 8);
+
+    await europe.call("EnableKey", { keyId });
+
+    assert.deepEqual(await readable(), [to]);
+  });
+
+  it("in a follower disables the key everywhere, until the managing region enables it", async () => {
+    await europe.call("ScheduleKeyDeletion", { keyId, force: true });
+    assert.deepEqual(await readable(), []);
+
     await america.call("EnableKey", { keyId });
     assert.deepEqual(await readable(), [from, to]);
   });

@@ -128,14 +128,15 @@ describe("a region that follows another's identities", () => {
     );
     await assertRefused(europe.call("DeleteAlias", { aliasName: keyId }), "identities_elsewhere");
 
-    // Its material and its state are each region's own.
+    // Only a disabling is accepted in any region.
     await europe.call("DisableKey", { keyId });
+    await fleet.settle();
     const own = await america.call("DescribeKey", { keyId });
     const copy = await europe.call("DescribeKey", { keyId });
     assert.deepEqual(
       [own, copy].map((each) => [each.keyMetadata?.keyId, each.keyMetadata?.keyState]),
       [
-        [keyMetadata?.keyId, "Enabled"],
+        [keyMetadata?.keyId, "Disabled"],
         [keyMetadata?.keyId, "Disabled"],
       ],
     );

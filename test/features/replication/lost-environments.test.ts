@@ -37,7 +37,9 @@ async function createUnreadable(name: string): Promise<() => Promise<void>> {
   await regions.create(name, { kmsKeyId: keyId });
   await regions.america.call("DisableKey", { keyId });
   return async () => {
-    await regions.america.call("EnableKey", { keyId });
+    const { identityHome = from } = await regions.america.call("ListRegions", {});
+    await regions.fleet.region(identityHome).call("EnableKey", { keyId });
+    await regions.settle();
     await regions.compare();
   };
 }

@@ -219,7 +219,8 @@ describe("the lost changes of an environment", () => {
     await america.call("SwitchOver", { to });
     await regions.settle();
     await save({ "late/.environment": "{}" }, europe);
-    await america.call("EnableKey", { keyId: kmsKeyId });
+    await europe.call("EnableKey", { keyId: kmsKeyId });
+    await regions.settle();
     await regions.compare();
     assert.deepEqual(await orphaned(), []);
   });

@@ -6,6 +6,7 @@ import { assertRefused } from "../../core/services/service-node.ts";
 import { versionToken } from "./fleet-in-process.ts";
 import { allow, from, ProtectedFleet, to } from "./protected-fleet.ts";
 import { RegionInProcess } from "./region-in-process.ts";
+import { storeLocalState } from "./local-key-state.ts";
 
 let regions: ProtectedFleet;
 let america: RegionInProcess;
@@ -83,7 +84,7 @@ describe("readiness for the loss of a region", () => {
     await regions.create("db", { kmsKeyId: keyId });
     await protectAndStandIn();
 
-    await europe.call("DisableKey", { keyId });
+    await storeLocalState(regions.fleet, to, keyId, "Disabled");
 
     assert.deepEqual(await findings(), { key_unusable: [keyId] });
   });

@@ -102,7 +102,8 @@ describe("a creation that a disabled key delays until after a switchover", () =>
     await regions.settle();
     const changes = changesFor(europe, { "late/.environment": "{}" });
     await europe.call("ChangeSecrets", { clientRequestToken: randomUUID(), changes });
-    for (const region of [europe, america]) await region.call("EnableKey", { keyId });
+    await europe.call("EnableKey", { keyId });
+    await regions.settle();
     await regions.compare();
   });
 

@@ -1,19 +1,18 @@
 // When regions share identities, every revocation is recorded. A region whose identities are about
 // to replace another's first applies that region's records, so neither a failover nor a restore
 // brings back a principal, credential or session that any region knows to be revoked.
-import { epochMs, type EpochMs } from "../../../base/ids.ts";
+import type { EpochMs } from "../../../base/ids.ts";
 import type {
   IdentityProvider,
   PrincipalRecord,
   Revocation,
 } from "../../../generated/record-types.ts";
-import { withStateCount } from "../../keys/key-states.ts";
 import { supports } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { type RecordTable, readRecord, recordsIn } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { sessionKeyId } from "../authorization/session-key.ts";
-import { putKey } from "../keys/change-key.ts";
+import { disabledKeyKind, mergeKeyRevocation } from "../keys/shared-state.ts";
 import { putRevocation, revocationCount, revocationId } from "../regions/revocation-records.ts";
 import {
   removeCredential,
@@ -28,7 +27,7 @@ import { since } from "../../../contract/feature-levels.ts";
 import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 
 const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
-const { accessRequest, key: kmsKey, revocation: table } = recordTables;
+const { accessRequest, revocation: table } = recordTables;
 
 type RevokingView = Pick<StateView, "configuration" | "member" | "record">;
 type Enforcement = (records: PlannedRecords, revocation: Revocation, level: number) => void;
@@ -84,10 +83,8 @@ const kinds = {
   },
   // `holder` is the cluster whose keys were stolen.
   "region-stolen": distrustStolen,
-  "kms-key-disabled": (records, { subject, count, at }, level) => {
-    const found = records.get(kmsKey, subject);
-    if (found === undefined || !isInForce(count) || level < since.sharedSessions) return;
-    putKey(records, withStateCount(found, count), epochMs(at));
+  [disabledKeyKind]: (records, { subject }, level) => {
+    if (level >= since.sharedSessions) mergeKeyRevocation(records, subject);
   },
 } satisfies Readonly<Record<string, Enforcement>>;
 

@@ -36,7 +36,7 @@ export function changeKey(
   });
 }
 
-/** The changes that regions with shared identities replicate; a key's state is per region. */
+/** The changes that only the managing region accepts. For a key's state, see shared-state.ts. */
 const reportedToOthers: ReadonlySet<KeyOperationName> = new Set([
   ...(["UpdateKeyDescription", "PutKeyPolicy", "TagKey", "UntagKey"] as const),
   ...(["CreateAlias", "UpdateAlias"] as const),

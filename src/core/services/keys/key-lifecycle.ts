@@ -4,28 +4,24 @@ import { inRegion } from "../../../base/arn.ts";
 import { epochMs } from "../../../base/ids.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { pendingWindowDays } from "../../../contract/limits.ts";
-import type { Key } from "../../../generated/record-types.ts";
 import { keyArn } from "../../keys/key-name.ts";
-import { doomed, moved, nextStateCount } from "../../keys/key-states.ts";
-import { supports } from "../../machine/feature-level.ts";
+import { doomed, moved } from "../../keys/key-states.ts";
 import { copyRegions, isLinkedByRule } from "../../secrets/placement.ts";
-import { decidingRegion } from "../regions/identity-home.ts";
 import { accepted, changeKey, requireChangeable, requireOwn, needKey } from "./change-key.ts";
-import type { KeyPlan } from "../extensions.ts";
 import { keySearch } from "./find-key.ts";
 import { findDependents } from "./key-dependents.ts";
-import { putRevocation, revocationCount } from "../regions/revocation-records.ts";
+import { prepareEnabling, withSharedState } from "./shared-state.ts";
 import type { Handler } from "../operation-call.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { WorkSlices } from "../work-slices.ts";
 import { nameVisibleTo } from "../listing/visible-secrets.ts";
-import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 
-/** AWS: EnableKey. */
+/** AWS: EnableKey. Throws `kms_enabling_elsewhere`. */
 export const enableKey: Handler<"EnableKey"> = async (call, { keyId }) => {
+  const planEnabling = await prepareEnabling(call.deps, needKey(keySearch(call.deps), keyId));
   await changeKey(call, { action: "EnableKey", keyId }, (plan) => {
     requireOwn(plan.key);
-    return withSharedState(call.deps, plan, accepted(moved(plan.key, "enable")));
+    return planEnabling(plan, accepted(moved(plan.key, "enable")));
   });
   return {};
 };
@@ -38,27 +34,6 @@ export const disableKey: Handler<"DisableKey"> = async (call, { keyId }) => {
   });
   return {};
 };
-
-/**
- * Replicates a key's new state to the regions that share identities. In a region that follows the
- * region managing the key, the change stays local.
- */
-function withSharedState(
-  { group, identity }: ServiceDeps,
-  { records, now }: KeyPlan,
-  key: Key,
-): Key {
-  if (!supports(group.view, "sharedSessions")) return key;
-  const home = records.get(recordTables.identityHome, identityHomeId);
-  const isFollower = home !== undefined && decidingRegion(home) !== identity.region;
-  if (isFollower && key.linked === true) return key;
-  const name = { kind: "kms-key-disabled", subject: key.id };
-  // Another region may have reached a higher count before a failover.
-  const known = Math.max(key.stateCount ?? 0, revocationCount(records, name));
-  const count = nextStateCount({ ...key, stateCount: known });
-  if (home !== undefined) putRevocation(records, { ...name, holder: "", count, at: now });
-  return { ...key, stateCount: count };
-}
 
 /** AWS: CancelKeyDeletion. */
 export const cancelKeyDeletion: Handler<"CancelKeyDeletion"> = async (call, { keyId }) => {

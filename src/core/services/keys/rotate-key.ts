@@ -5,7 +5,12 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { Key } from "../../../generated/record-types.ts";
 import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
 import { keyArn } from "../../keys/key-name.ts";
-import { keyVersionLimits, newestVersion, nextVersionNumber, mayDo } from "../../keys/key-states.ts";
+import {
+  keyVersionLimits,
+  newestVersion,
+  nextVersionNumber,
+  mayDo,
+} from "../../keys/key-states.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { supports } from "../../machine/feature-level.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
@@ -74,7 +79,11 @@ export const disableKeyRotation: Handler<"DisableKeyRotation"> = async (call, { 
 };
 
 /** Throws `identities_elsewhere` in a follower, where the source would overwrite the schedule. */
-function withSchedule(call: OperationCall, { key, records }: KeyPlan, days: number | undefined): Key {
+function withSchedule(
+  call: OperationCall,
+  { key, records }: KeyPlan,
+  days: number | undefined,
+): Key {
   if (days !== key.rotationPeriodDays) requireUnlinked(call, records, key);
   return { ...key, rotationPeriodDays: days };
 }

@@ -257,6 +257,9 @@ const commandsIn = new Map([
     change.before &&
       isChanged(change, "policy") &&
       commandLine("key policy put", change.id, { file }),
+    change.before?.state === "Disabled" &&
+      change.after.state === "Enabled" &&
+      commandLine("key enable", change.id),
   ]),
   entry(
     recordTables.keyAlias,

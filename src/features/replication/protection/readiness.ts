@@ -102,9 +102,11 @@ export async function assessReadiness(
   const status = trouble ?? (await orTrouble(fetchTargetStatus(wire, to, survey.question())));
   if (typeof status !== "string") {
     survey.compareClocks(status.now);
-    const { unusable, withoutBackup } = await assessKeys(call.deps, to.region, backup);
-    for (const each of unusable) findings.add("application_key_unusable", each);
-    for (const each of withoutBackup) findings.add("application_key_without_backup", each);
+    const keys = await assessKeys(call.deps, to.region, backup);
+    for (const each of keys.doomed) findings.add("key_deletion_pending", each);
+    for (const each of keys.enabled) findings.add("key_not_disabled", each);
+    for (const each of keys.unusable) findings.add("application_key_unusable", each);
+    for (const each of keys.withoutBackup) findings.add("application_key_without_backup", each);
   } else if (heardAt !== undefined) {
     const unsent = await listUnsentKeys(call.deps, heardAt);
     for (const each of unsent) findings.add("application_key_unusable", each);

@@ -185,7 +185,9 @@ describe("a rotation", () => {
   it("is rejected on demand at the limit, until the retired versions are destroyed", async () => {
     const keyId = await withKey(node);
     await withSealed(node, "a", keyId);
-    for (let version = 2; version <= 100; version += 1) await node.call("RotateKeyOnDemand", { keyId });
+    for (let version = 2; version <= 100; version += 1) {
+      await node.call("RotateKeyOnDemand", { keyId });
+    }
     await assert.rejects(
       node.call("RotateKeyOnDemand", { keyId }),
       /limit of 100 versions.*holdfast key rotate \S+ --destroy-retired/,

@@ -358,16 +358,19 @@ export class Operator {
 
   async #withKeysEnabled<Result>(work: () => Promise<Result>): Promise<Result> {
     const disabled: (readonly [HoldfastClient, { keyId: string }])[] = [];
-    for (const client of this.#fleet.regions
-      .filter(({ name }) => !this.#away.includes(name))
-      .map((each) => clientOf(each))) {
+    const linked = this.#fleet.regions.filter(({ name }) => !this.#away.includes(name));
+    const { identityHome } = await this.#survivor.listRegions({});
+    const managers = linked.filter(({ name }) => name === identityHome);
+    for (const client of managers.map((each) => clientOf(each))) {
       for (const { keyId = "", keyState } of (await client.listKeys({})).keys) {
         if (keyState === "Disabled") disabled.push([client, { keyId }]);
       }
     }
     for (const [client, key] of disabled) await client.enableKey(key);
+    if (disabled.length > 0) await this.#fleet.settle(linked);
     const result = await work();
     for (const [client, key] of disabled) await client.disableKey(key);
+    if (disabled.length > 0) await this.#fleet.settle(linked);
     return result;
   }
 
