@@ -280,8 +280,6 @@ describe("the deletion of a key", () => {
   it("makes a follower drop the versions that arrive later", async () => {
     await remove(europe, true);
     await passDays(regions, europe, 8);
-    await regions.settle();
-    await america.call("EnableKey", { keyId });
     await america.call("RotateKeyOnDemand", { keyId });
     await replicateAndActivate();
 

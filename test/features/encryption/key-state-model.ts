@@ -1,9 +1,10 @@
 // The part of the plays with keys that disables, enables, deletes and restores keys in any region.
 // It has keys of its own, because the rest of a play must be able to decrypt at any time.
 //
-// A key that was disabled or deleted must end up unusable in every region. Two things excuse that:
-// somebody enabled it afterwards in a region where it was disabled, or the disabling was lost with
-// the disks of its region. In any case the regions must agree, and the key can be enabled again.
+// A key that was disabled anywhere, or deleted in the managing region, must end up unusable in every
+// region. Two things excuse that: the key was enabled afterwards in a region where it was disabled,
+// or the disabling was lost with the disks of its region. The regions must agree unless a follower
+// has deleted its own copy, and in any case the key can be enabled again.
 import assert from "node:assert/strict";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import type { Chance } from "../../simulation/chance.ts";
@@ -15,6 +16,7 @@ interface ModelledKey {
   /** The regions in which the key was disabled since it was last enabled. */
   readonly disabledIn: Set<string>;
   wasEverEnabled: boolean;
+  wasDeletedInFollower: boolean;
 }
 
 export class KeyStateModel {
@@ -32,7 +34,12 @@ export class KeyStateModel {
   async create(region: RegionInProcess): Promise<void> {
     const { keyMetadata } = await region.call("CreateKey", {});
     const keyId = keyMetadata?.keyId ?? assert.fail();
-    this.#keys.push({ keyId, disabledIn: new Set(), wasEverEnabled: false });
+    this.#keys.push({
+      keyId,
+      disabledIn: new Set(),
+      wasEverEnabled: false,
+      wasDeletedInFollower: false,
+    });
   }
 
   async disable(region: RegionInProcess): Promise<void> {
@@ -42,9 +49,11 @@ export class KeyStateModel {
   }
 
   async delete(region: RegionInProcess): Promise<void> {
-    const { keyId, disabledIn } = this.#anyKey();
-    await region.call("ScheduleKeyDeletion", { keyId, force: true });
-    disabledIn.add(region.name);
+    const key = this.#anyKey();
+    await region.call("ScheduleKeyDeletion", { keyId: key.keyId, force: true });
+    const { identityHome } = await region.call("ListRegions", {});
+    if (identityHome === region.name) key.disabledIn.add(region.name);
+    else key.wasDeletedInFollower = true;
   }
 
   async cancelDeletion(region: RegionInProcess): Promise<void> {
@@ -65,8 +74,8 @@ export class KeyStateModel {
    * region does not show which of its disablings that region knows.
    */
   async excuseLost(name: string): Promise<void> {
-    for (const { keyId, disabledIn, wasEverEnabled } of this.#keys) {
-      if (!disabledIn.delete(name) || wasEverEnabled) continue;
+    for (const { keyId, disabledIn, wasEverEnabled, wasDeletedInFollower } of this.#keys) {
+      if (!disabledIn.delete(name) || wasEverEnabled || wasDeletedInFollower) continue;
       for (const [region, state] of await this.#states(keyId)) {
         if (state !== "Enabled") disabledIn.add(region);
       }
@@ -75,14 +84,17 @@ export class KeyStateModel {
 
   /** Returns how many keys had to be disabled. */
   async check(replicate: () => Promise<void>): Promise<number> {
-    for (const [at, { keyId, disabledIn }] of this.#keys.entries()) {
+    for (const [at, { keyId, disabledIn, wasDeletedInFollower }] of this.#keys.entries()) {
       const states = await this.#states(keyId);
       const story = `switched key ${at}: ${JSON.stringify([...states])}`;
       const enabled = [...states.values()].filter((state) => state === "Enabled").length;
       if (disabledIn.size > 0) assert.equal(enabled, 0, `a disabling was undone for ${story}`);
-      assert.ok(enabled === 0 || enabled === states.size, `the regions disagree about ${story}`);
+      const doAgree = enabled === 0 || enabled === states.size;
+      assert.ok(doAgree || wasDeletedInFollower, `the regions disagree about ${story}`);
       await this.#requireDeletionsNamed(keyId, states);
-      await this.#enableAgain(keyId, [...states.keys()]);
+      const holders = [...states.keys()];
+      if (wasDeletedInFollower) for (const each of holders) await this.#enableAgain(keyId, [each]);
+      else await this.#enableAgain(keyId, holders);
     }
     await replicate();
     for (const [at, { keyId }] of this.#keys.entries()) {
@@ -95,7 +107,7 @@ export class KeyStateModel {
 
   async #requireDeletionsNamed(keyId: string, states: ReadonlyMap<string, string>): Promise<void> {
     const { identityHome = assert.fail() } = await this.#anyRegion().call("ListRegions", {});
-    if (states.get(identityHome) !== "Disabled") return;
+    if (!["Enabled", "Disabled"].includes(String(states.get(identityHome)))) return;
     for (const [to, state] of states) {
       if (state !== "PendingDeletion") continue;
       const { findings } = await this.#fleet.region(identityHome).call("CheckReadiness", { to });

@@ -1,11 +1,11 @@
-// `SEED=n` plays one seed alone, and `SEEDS=n` so many. random-plays.test.ts has the first seed.
+// `SEED=n` plays one seed alone, and `SEEDS=n` so many. random-plays.test.ts has one of them.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { playWithKeys } from "./key-play.ts";
 
 const { SEED, SEEDS = "24" } = process.env;
 const seeds =
-  SEED === undefined ? Array.from({ length: Number(SEEDS) }, (_, at) => at + 2) : [Number(SEED)];
+  SEED === undefined ? Array.from({ length: Number(SEEDS) }, (_, at) => at + 1) : [Number(SEED)];
 
 describe("many plays of regions that use keys amid failovers, restores and rebuilds", () => {
   for (const regionCount of [2, 3]) {

@@ -262,11 +262,12 @@ describe("scheduling a key's deletion", () => {
     assert.deepEqual(await readable(), [to]);
   });
 
-  it("in a follower disables the key everywhere, until the managing region enables it", async () => {
+  it("in a follower leaves the key working in the managing region, and can be undone there", async () => {
     await europe.call("ScheduleKeyDeletion", { keyId, force: true });
-    assert.deepEqual(await readable(), []);
+    assert.deepEqual(await readable(), [from]);
 
-    await america.call("EnableKey", { keyId });
+    await europe.call("CancelKeyDeletion", { keyId });
+    await europe.call("EnableKey", { keyId });
     assert.deepEqual(await readable(), [from, to]);
   });
 

@@ -10,7 +10,7 @@ import { copyRegions, isLinkedByRule } from "../../secrets/placement.ts";
 import { accepted, changeKey, requireChangeable, requireOwn, needKey } from "./change-key.ts";
 import { keySearch } from "./find-key.ts";
 import { findDependents } from "./key-dependents.ts";
-import { prepareEnabling, withSharedState } from "./shared-state.ts";
+import { prepareEnabling, withSharedDeletion, withSharedState } from "./shared-state.ts";
 import type { Handler } from "../operation-call.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { WorkSlices } from "../work-slices.ts";
@@ -90,7 +90,7 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
       if (key.id !== found.id) throw refuseCall("records_changed", {});
       requireOwn(key);
       checkAgain?.(plan);
-      return withSharedState(deps, plan, accepted(doomed(key, { now, windowDays })));
+      return withSharedDeletion(deps, plan, accepted(doomed(key, { now, windowDays })));
     },
   );
   return {

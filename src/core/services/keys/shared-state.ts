@@ -2,7 +2,8 @@
 //
 // Any region can disable a key, and records that as a revocation. Only the managing region can
 // enable the key again, because nothing that a follower reports may give access. Each region
-// schedules and cancels a deletion by itself, but scheduling one also disables the key everywhere.
+// schedules and cancels a deletion by itself. In the managing region, scheduling one also disables
+// the key everywhere.
 import { epochMs } from "../../../base/ids.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { Key, Revocation } from "../../../generated/record-types.ts";
@@ -46,6 +47,15 @@ export function withSharedState(
   return { ...key, stateCount: count };
 }
 
+/**
+ * Like `withSharedState`, for a key whose deletion is being scheduled. A follower's deletion stays
+ * local, because the follower cannot tell which secrets of the other regions still need the key.
+ */
+export function withSharedDeletion(deps: ServiceDeps, plan: KeyPlan, key: Key): Key {
+  const isFollower = managerElsewhere(deps, plan.records, key) !== undefined;
+  return isFollower ? key : withSharedState(deps, plan, key);
+}
+
 /** Returns the region that manages the key, unless that is this region. */
 function managerElsewhere(
   { identity }: ServiceDeps,
@@ -57,7 +67,7 @@ function managerElsewhere(
   return linked === true && region !== identity.region ? region : undefined;
 }
 
-/** False for a key that an earlier release disabled in a follower alone. */
+/** False for a key that is disabled in a follower alone, as after a deletion was cancelled there. */
 function isRevoked(records: RecordReader, key: Key): boolean {
   const isRecorded = revocationOf(records, key.id)?.count === key.stateCount;
   return key.state === "Disabled" && isDisabledEverywhere(key) && isRecorded;
