@@ -1,6 +1,7 @@
 // The AWS credentials of a person who has a token: what they allow, and what ends them.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
+import { realWorld } from "../../../src/client/client-calls.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../../src/client/client.ts";
 import { bearerOf } from "../../../src/core/crypto/credential-text.ts";
 import { ConsoleCredentials } from "../../../src/features/sign-in/console-credentials.ts";
@@ -165,7 +166,9 @@ describe("a region with a member on an earlier release", () => {
   after(() => node[Symbol.asyncDispose]());
 
   it("issues no AWS credentials for a token, because that member could not read them", async () => {
-    const client = await node.user("ann");
+    // The client retries this error, which need not take real time.
+    const world = { ...realWorld, wait: () => Promise.resolve() };
+    using client = new HoldfastClient(optionsFromEnvironment(node.environment), world);
 
     await assert.rejects(client.getSignOnCredentials({}), { code: "upgrade_under_way" });
   });
