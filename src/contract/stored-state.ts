@@ -83,7 +83,7 @@ export const storedState = {
     olderRelease: "Undo says what it does not know",
   },
   identities: {
-    title: "Users, roles, groups, policies, credentials, identity providers",
+    title: "Users, roles, groups, policies, credentials, identity providers, retired regions",
     ...withIdentities,
     olderRelease: "Replicated",
   },

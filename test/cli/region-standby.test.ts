@@ -47,8 +47,10 @@ describe("holdfast region", () => {
 
   it("failover chooses the active region only to continue a takeover", async () => {
     await run("failover --yes", { identityHome: "far" }, 0);
-    await run("failover --yes", { standsInFor: ["far"] }, 0);
-    await run("failover --yes", { standsInFor: ["far"], rules: [{ to: "far" }] }, 2);
+    const regions = [{ region: "far" }];
+    await run("failover --yes", { regions, standsInFor: ["far"] }, 0);
+    await run("failover --yes", { regions, standsInFor: ["far"], rules: [{ to: "far" }] }, 2);
+    await run("failover --yes", { regions, standsInFor: ["retired"], rules: [{ to: "far" }] }, 2);
   });
 
   it("switchover needs --to unless exactly one region is linked", async () => {

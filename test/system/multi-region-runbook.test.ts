@@ -32,6 +32,8 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
   const commands = runbookCommands();
   // pod-through-disaster.test.ts runs it.
   commands.delete("Rebuild a region");
+  // lost-region.test.ts runs it.
+  commands.delete("Replace a lost region");
   const rounds: Round[] = [];
   const cleanups: (() => unknown)[] = [];
   let database: RotatedDatabase;

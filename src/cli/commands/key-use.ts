@@ -1,9 +1,9 @@
 // What `key create`, `key show` and `key delete` say about a key's use by applications.
 import type { Command } from "commander";
-import { arnIn } from "../../base/arn.ts";
 import { someOf } from "../../base/text.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import { lastingArn } from "../../contract/lasting-arn.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import type { DescribeKeyUseResponse, KeyMetadata } from "../../generated/public-contract.ts";
 import { isCallError } from "../core/errors.ts";
@@ -31,13 +31,8 @@ function withSections(output: Output, self: Command, further: readonly Output[])
   return formatOf(self) === "table" ? { ...output, sections: [output, ...further] } : output;
 }
 
-/**
- * During a takeover, this is the key's ARN in the original region. A sops file stores it, and must
- * still name the right region after the failback.
- */
 async function findLastingArn(client: HoldfastClient, { arn = "" }: KeyMetadata): Promise<string> {
-  const { region, replacedRegion } = (await ifAvailable(client.status())) ?? {};
-  return region && replacedRegion ? arnIn(arn, region, replacedRegion) : arn;
+  return lastingArn(arn, (await ifAvailable(client.status())) ?? {});
 }
 
 export async function showCreatedKey(
@@ -90,7 +85,7 @@ export async function showKey(
   if (use === undefined || formatOf(self) === "text") return output;
   const ARN = await findLastingArn(client, key);
   if (ARN !== key.arn) {
-    const warning = `Give sops and other applications ${ARN}, which still works after the failback.`;
+    const warning = `Give sops and other applications ${ARN}, which works whichever region is active.`;
     printWarning(warning, self);
   }
   const Applications = { ARN, ...reply("DescribeKeyUseResponse", use).json };

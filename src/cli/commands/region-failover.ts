@@ -156,10 +156,14 @@ export const failoverCommands = [
 
 /** The active region is no default for a failover, unless it has taken over and is to continue. */
 async function mayTakeOver(client: HoldfastClient): Promise<boolean> {
-  const { region, identityHome } = await client.listRegions({});
+  const { region, identityHome, regions } = await client.listRegions({});
   if (identityHome !== region) return true;
   const { rules, standsInFor } = await client.listProtection({});
-  return standsInFor.some((each) => !rules.some(({ to }) => to === each));
+  // A retired region is stood in for too, but is not linked.
+  return regions.some(
+    ({ region: other = "" }) =>
+      standsInFor.includes(other) && !rules.some(({ to }) => to === other),
+  );
 }
 
 /** In a standby, a switchover without `--to` was probably meant for the other direction. */

@@ -101,6 +101,10 @@ function outputOf(
   { dryRun, stolen }: PlanOptions & { readonly stolen?: true },
 ): Output {
   const { secrets = 0, standsIn = false, disabled } = message;
+  if (message.isRetired === true) {
+    const text = `${region} is already forgotten, and only its name still works. To end that too, run ${quotedCommand("region stand-in disable", region)}, and forget it again.`;
+    return reply("ForgetRegionResponse", message, text);
+  }
   const [is, had] = dryRun === true ? ["would be", "have"] : ["is", "had"];
   const lines = [
     ...(standsIn || stolen
@@ -113,7 +117,7 @@ function outputOf(
           `Forgetting ${region} also ends the protection rules for it.`,
         ]),
     standsIn &&
-      `This region goes on standing in for it. If it will never return, run ${quotedCommand("region stand-in disable", region)}, and forget it again.`,
+      `This region goes on standing in for it. ${quotedCommand("region status")} says how to link it again, or to replace it.`,
     disabled.length > 0 &&
       `Credentials from admin.env files that ${dryRun ? "would be" : "are"} disabled: ${disabled.join(", ")}`,
     stolen &&

@@ -61,7 +61,7 @@ export async function joinAsStandby(
 
 function outcomeText(
   here: string,
-  { region = "", readiness, awaitsFailback }: JoinRegionResponse,
+  { region = "", readiness, awaitsFailback, retiredRegions }: JoinRegionResponse,
 ): string {
   if (readiness === undefined) {
     return `The regions are linked, but the set-up has not finished. It continues in the background. ${quotedCommand("region status")} in ${region} shows what delays it.\n`;
@@ -73,7 +73,10 @@ function outcomeText(
     readiness.ready === true
       ? ""
       : `To check again, run ${quotedCommand("region readiness", { to: here })}.\n`;
-  return `${here} is the standby of ${region}.\n${readinessText(readiness)}${next}`;
+  const retired = retiredRegions.map(
+    (each) => `${each} is retired. Its name goes on working in both regions.\n`,
+  );
+  return `${here} is the standby of ${region}.\n${retired.join("")}${readinessText(readiness)}${next}`;
 }
 
 /** `login` comes last, because its prompt would read a line that is pasted after it. */

@@ -4,6 +4,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { ReactNode } from "react";
 import { useParams } from "react-router";
+import { lastingArn } from "../../contract/lasting-arn.ts";
 import { pendingWindowDays, rotationPeriodDays } from "../../contract/limits.ts";
 import type { KeyMetadata } from "../../generated/public-contract.ts";
 import { PolicyPanel } from "../access/policy-panel.tsx";
@@ -143,6 +144,8 @@ function StateActions({ keyId, of }: KeyProps): ReactNode {
 function Details(props: KeyProps): ReactNode {
   const { keyId, of } = props;
   const canReadPolicy = useCan("GetKeyPolicy", keyId) === true;
+  const status = useCall("Status", {}).data;
+  const forApplications = of.arn && lastingArn(of.arn, status ?? {});
   const isOwn = isChangeable(of);
   const describe = (
     <ChangeButton
@@ -168,6 +171,11 @@ function Details(props: KeyProps): ReactNode {
         <Properties
           of={{
             ARN: <Copyable label="ARN" text={of.arn} />,
+            ...(forApplications !== of.arn && {
+              "ARN for applications": (
+                <Copyable label="ARN for applications" text={forApplications} />
+              ),
+            }),
             State: stateOf(of),
             Description: of.description,
             Created: <Time at={of.creationDate} format="exact" />,

@@ -34,7 +34,7 @@ const standbyProblems = {
   inactive: (region: string): string =>
     `Only the active region, ${region}, can invite a standby. If it is lost, run ${quotedCommand("region failover")} first.`,
   takeover: (region: string): string =>
-    `The inviting region has taken over from ${region}. Rebuild that region or fail back before you add a standby. If it will never return, change the applications that still use its name, and then run ${quotedCommand("region stand-in disable", region)} and ${quotedCommand("region forget", region)} in the inviting region.`,
+    `The inviting region has taken over from ${region}. Rebuild that region or fail back before you add a standby. If it will never return, run ${quotedCommand("region forget", region)} in the inviting region, and repeat this command.`,
   shared: (region: string): string =>
     `This region shares the identities that ${region} manages, and would lose them. Create the token in ${region}, and use it in the region that is to be the standby.`,
 };
@@ -123,6 +123,12 @@ export const regionErrors = {
   region_join_impossible: error<{ reason: keyof typeof peeringProblems }>(
     invalidState,
     ({ reason }) => `The regions cannot be peered: ${peeringProblems[reason]}.`,
+  ),
+  region_retired: error<{ region: string }>(
+    invalidState,
+    ({ region }) =>
+      `The regions cannot be peered: ${region} was lost for good, and its name now leads to the regions that replaced it. Create the new region under another name. ` +
+      `To free the name once no client, policy or encrypted file uses it, run ${quotedCommand("region stand-in disable", region)} and ${quotedCommand("region forget", region)} in the active region.`,
   ),
   standby_impossible: error<{ reason: keyof typeof standbyProblems; region: string }>(
     invalidState,

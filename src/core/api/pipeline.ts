@@ -269,7 +269,7 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
 
   call(operation: UnaryName, draft: object, time: CallTime): Promise<object> {
     this.#operation = operation;
-    const keyRegion = this.#deps.authenticator.regionOfKeyIn(operation, draft);
+    const keyRegion = this.#deps.authenticator.regionOfKeyIn(operation, draft, this.#deps.region);
     if (keyRegion !== undefined) {
       this.#principal = { ...this.principal, signedFor: this.principal.signedFor ?? keyRegion };
     }

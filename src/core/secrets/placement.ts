@@ -39,6 +39,16 @@ export interface Placement extends DocumentMark {
   readonly returned?: true;
   /** Where a failback returns it, if that is not its previous primary. From feature level 15. */
   readonly began?: string;
+  /** Oldest first, and never empty. From feature level 19. */
+  readonly retired?: readonly RetiredHolder[];
+}
+
+/** A region that held the secret, and was lost for good. See retired-holders.ts. */
+export interface RetiredHolder {
+  readonly region: string;
+  readonly hadSameKey: boolean;
+  /** The regions in which its policies decide, because they held the secret only by its rule. */
+  readonly governs: readonly string[];
 }
 
 /**
@@ -215,7 +225,7 @@ export function withNewHome(
   placement: Placement,
   { home, grantedBy, copies }: Pick<Placement, "home" | "grantedBy" | "copies">,
 ): Placement {
-  const { epoch, generation, family, lineage, supersededBy, protection } = placement;
+  const { epoch, generation, family, lineage, supersededBy, protection, retired } = placement;
   return {
     epoch: Math.max(epoch, supersededBy?.epoch ?? 0) + 1,
     home,
@@ -227,6 +237,7 @@ export function withNewHome(
     ...(home === placement.home && placement.began !== undefined && { began: placement.began }),
     copies,
     ...(protection && { protection }),
+    ...(retired && { retired }),
   };
 }
 

@@ -29,7 +29,12 @@ import type { EpochMs } from "../../base/ids.ts";
 /** Every operation and stream, including those between nodes. */
 export type Served = CallName | OperationName;
 
-export type ReplicatedFeature = "shares" | "protectedEnvironments" | "owners" | "applicationKeys";
+export type ReplicatedFeature =
+  | "shares"
+  | "protectedEnvironments"
+  | "owners"
+  | "applicationKeys"
+  | "retiredRegions";
 
 export interface Extensions {
   /**

@@ -15,6 +15,7 @@ import {
   type RequirementTable,
   type Scope,
 } from "../../core/services/requirements.ts";
+import { servedRetiredRegions } from "../../core/services/authorization/retired-regions.ts";
 import { identityHomeId, recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { lookUpKey } from "./key-cache.ts";
 import { parseCiphertext, parseContext } from "./request-parts.ts";
@@ -30,7 +31,8 @@ function resourceOf({ deps, records }: Scope, named: string): Resource {
   if (key === undefined || lost.length === 0) return resource;
   const home = records.get(recordTables.identityHome, identityHomeId);
   // During a takeover, `before` is the region that managed the identities until then.
-  const region = lost.find((each) => each === (home?.before ?? home?.region));
+  const source = home?.before ?? home?.region;
+  const region = servedRetiredRegions(records)[0]?.region ?? lost.find((each) => each === source);
   return { ...resource, otherArn: region && keyArn({ ...deps.identity, region }, key.id) };
 }
 

@@ -14,5 +14,7 @@ export function levelNeededBy({ name, definition }: SecretRecord): number {
 }
 
 export function isTooNewFor(secret: SecretRecord, featureLevel = 0): boolean {
+  // An older region would drop the retired holder, and with it the Deny statements that name it.
+  if (secret.placement?.retired !== undefined && featureLevel < since.retiredRegions) return true;
   return isDefinition(secret) && featureLevel < levelNeededBy(secret);
 }

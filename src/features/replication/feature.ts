@@ -3,6 +3,7 @@ import { type NodeParts, defineFeature } from "../../core/feature/feature.ts";
 import type { PeerCertificates } from "../../core/consensus/peers/peer-identity.ts";
 import { type LinkCallReceived, serveLinkCall } from "./receiving/serve-link-call.ts";
 import { standbyStatus, takeoverStatus } from "../../core/services/regions/new-secrets.ts";
+import { findLastingRegion } from "../../core/services/regions/stand-in.ts";
 import { people } from "../people/feature.ts";
 import { rotation } from "../rotation/feature.ts";
 import { regionRequirements } from "./operations/requirements.ts";
@@ -185,13 +186,15 @@ function regionService({
 }
 
 function reportStatus(
-  { services: { group } }: Node,
+  { services: { group, access, identity } }: Node,
   activity: ActiveRegion,
   misdirected: StandbyWrites,
 ): Partial<StatusResponse> {
+  const lastingRegion = findLastingRegion(access.known, identity.region);
   return {
     ...standbyStatus(group.view),
     ...takeoverStatus(group.view),
+    ...(lastingRegion !== undefined && { lastingRegion }),
     ...(misdirected.hasJustMoved() && { hasJustMoved: true }),
     ...(activity.isUnconfirmed() && { unconfirmed: true }),
   };

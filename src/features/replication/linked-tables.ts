@@ -21,13 +21,14 @@ import {
   type SharedTableName,
 } from "../../core/storage/codecs/record-tables.ts";
 import { supports } from "../../core/machine/feature-level.ts";
+import { dropLink } from "./retire-regions.ts";
 import * as encryption from "../encryption/api.ts";
 
 /**
  * The version of the identity protocol. An increase makes followers receive every record again.
  * Increase it when a table is added. Format 2 exists because a format 1 sender could skip a change.
  */
-const identityFormat = 7;
+const identityFormat = 8;
 
 /** The first format with the records of people. */
 export const peopleFormat = 5;
@@ -38,9 +39,10 @@ export const lineageFormat = 6;
 /** The first format with the material of keys for applications. */
 export const applicationKeysFormat = 7;
 
-/** A region uses that format only once all of its nodes know the table. */
+/** A region uses a format only once all of its nodes know its tables. */
 export function ownFormat(view: Parameters<typeof supports>[0]): number {
-  return supports(view, "applicationKeys") ? identityFormat : applicationKeysFormat - 1;
+  if (supports(view, "retiredRegions")) return identityFormat;
+  return supports(view, "applicationKeys") ? applicationKeysFormat : applicationKeysFormat - 1;
 }
 
 export interface RecordTarget {
@@ -266,6 +268,17 @@ const revocations: LinkedTable = {
   },
 };
 
+/** A region that was still linked with a retired one needs no command of its own. */
+const retiredRegions: LinkedTable = {
+  ...identical(recordTables.retiredRegions),
+  since: 8,
+  take: ({ records }, id, packed) => {
+    const received = recordTables.retiredRegions.decode(packed);
+    records.put(recordTables.retiredRegions, id, received);
+    for (const { region } of received.regions) dropLink(records, region);
+  },
+};
+
 /** Once the bootstrap administrator is retired in any region, it stays retired in all. */
 const firstStarts: LinkedTable = { ...identical(firstStart), isRemovable: () => false };
 
@@ -313,6 +326,7 @@ const replicated: Readonly<Record<SharedTableName, LinkedTable>> = {
   accessRequest: { ...identical(recordTables.accessRequest), since: 4 },
   signOn: signOnClients,
   person: people,
+  retiredRegions,
 };
 
 export const linkedTables: readonly LinkedTable[] = sharedTableNames.map(

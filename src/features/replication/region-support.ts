@@ -5,7 +5,8 @@
 // and would delete it after a failover. So the first share can be made only if every region with
 // these identities has that level, and while a share exists, no older region can join them. The
 // same holds for the level `own` and service tokens at feature level 18 (owners-in-use.ts), and
-// for keys that applications have used (features/encryption/regions.ts).
+// for keys that applications have used (features/encryption/regions.ts), and at level 19 for
+// retired regions (retire-regions.ts).
 //
 // Protecting an environment needs its level in the same regions. An older region may still join
 // later, but does not receive that definition (definition-level.ts).
@@ -18,6 +19,7 @@ import { probe, reached, type RegionWire } from "./region-wire.ts";
 import { allShares } from "../../core/services/all-records.ts";
 import type { Extensions, ReplicatedFeature } from "../../core/services/extensions.ts";
 import { areOwnersInUse } from "../../core/services/access/owners-in-use.ts";
+import { retiredRegions } from "../../core/services/authorization/retired-regions.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
@@ -34,6 +36,7 @@ export async function findLackingFeature(
   level: number,
 ): Promise<ReplicatedFeature | undefined> {
   const { records } = call.deps.access.known;
+  if (level < since.retiredRegions && retiredRegions(records).length > 0) return "retiredRegions";
   if (level < since.applicationKeys && areKeysInUse(records)) return "applicationKeys";
   if (level < since.owners && areOwnersInUse(records)) return "owners";
   return level < since.shares && (await hasShares(call)) ? "shares" : undefined;
@@ -58,6 +61,7 @@ export function lacksFeature(region: string, feature: ReplicatedFeature): Refuse
     owners: "the level own and service tokens",
     protectedEnvironments: "protected environments",
     applicationKeys: "encryption for applications",
+    retiredRegions: "the names of regions that were lost for good",
   };
   return refuseCall("region_lacks_feature", { region, feature: names[feature] });
 }

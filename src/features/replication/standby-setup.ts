@@ -7,8 +7,10 @@ import type { PlannedRecords } from "../../core/services/change-records.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { decidingRegion } from "../../core/services/regions/identity-home.ts";
-import { rulesFor, rulesFrom } from "../../core/services/authorization/protection-rules.ts";
 import { recordTables, identityHomeId } from "../../core/storage/codecs/record-tables.ts";
+import type { KnownRegion } from "../../generated/record-types.ts";
+import { findLender } from "./takeover.ts";
+import { retireRegions, type LinkedLevel } from "./retire-regions.ts";
 import { requireKnown } from "./known-regions.ts";
 import { isSharedWith } from "./peer-gaps.ts";
 import { isLinkError, type RegionWire } from "./region-wire.ts";
@@ -24,27 +26,44 @@ export function requireActive(records: PlannedRecords, here: string): void {
   if (region !== here) throw refuseCall("standby_impossible", { reason: "inactive", region });
 }
 
+interface Admission {
+  readonly joining: LinkedLevel;
+  /** The regions that were linked before. */
+  readonly linked: readonly KnownRegion[];
+}
+
 /**
  * The inviting region's part. Returns true if it has taken over from the joining one, which gets
- * its rules back from the copy here. A rule added in a takeover would outlast the failback.
+ * its rules back from the copy here. A rule added in a takeover would outlast the failback, so
+ * another standby is admitted only once the lender is forgotten. That retires the lender.
  */
 export function admitStandby(
   records: PlannedRecords,
-  { identity, clock, group: { view } }: ServiceDeps,
-  joining: string,
+  deps: ServiceDeps,
+  { joining, linked }: Admission,
 ): boolean {
+  const { identity, clock, group, access } = deps;
   requireActive(records, identity.region);
-  const home = records.get(homes, identityHomeId);
-  // A primary that came back by a switchover also has a `before`, but that region is its standby.
-  const isStandby = (region: string): boolean =>
-    rulesFor(view, region).length > 0 && rulesFrom(view, region).length === 0;
-  const lender = home?.regions.find((each) => each === home.before && !isStandby(each));
-  if (lender === joining) return true;
+  const lender = findLender(group.view);
+  if (lender === joining.region) return true;
   if (lender !== undefined) {
-    throw refuseCall("standby_impossible", { reason: "takeover", region: lender });
+    const others = linked.filter(({ region }) => region !== joining.region);
+    const lost = access.known
+      .standsInFor()
+      .filter((each) =>
+        others.some(({ region, clusterId }) => region === each && clusterId === ""),
+      );
+    if (!lost.includes(lender)) {
+      throw refuseCall("standby_impossible", { reason: "takeover", region: lender });
+    }
+    retireRegions(records, deps, {
+      // The lender is where the secrets began, so its name is the oldest.
+      lost: [lender, ...lost.filter((each) => each !== lender)],
+      trusted: [joining, ...others.filter(({ clusterId }) => clusterId !== "")],
+    });
   }
-  putShared(records, identity.region, joining);
-  putRule(records, joining, { prefix: "", tags: [], standby: true, createdAt: clock.now() });
+  putShared(records, identity.region, joining.region);
+  putRule(records, joining.region, { prefix: "", tags: [], standby: true, createdAt: clock.now() });
   return false;
 }
 

@@ -7,6 +7,8 @@ import { supports } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { type PlannedRecords, changeRecords } from "../../core/services/change-records.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
+import { rulesFor, rulesFrom } from "../../core/services/authorization/protection-rules.ts";
+import { identityHome } from "./identity-source.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 export function beginTakeover(records: PlannedRecords, view: StateView, from: string): void {
@@ -61,4 +63,13 @@ export function borrowerOf(
   // A switchover of individual secrets may be permanent, so it does not call for a failback.
   const isOnLoan = grantedBy === primary || placement.began !== undefined || expectsReturn === true;
   return isOnLoan && origin === regionOf(arn) ? primary : undefined;
+}
+
+/** The region that this active one has taken over from, and to which a failback would lead. */
+export function findLender(view: Pick<StateView, "record">): string | undefined {
+  const home = identityHome(view);
+  // A primary that came back by a switchover also has a `before`, but that region is its standby.
+  const isStandby = (region: string): boolean =>
+    rulesFor(view, region).length > 0 && rulesFrom(view, region).length === 0;
+  return home?.regions.find((each) => each === home.before && !isStandby(each));
 }

@@ -205,6 +205,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   too_many_accepted: "LimitExceededException",
   region_ticket_refused: "AccessDeniedException",
   standby_impossible: "InvalidRequestException",
+  region_retired: "InvalidRequestException",
   definition_invalid: "InvalidParameterException",
   environment_unresolved: "InvalidRequestException",
   environments_broken: "InvalidRequestException",

@@ -270,7 +270,7 @@ describe("a key's ARN in the region that a standby stands in for", () => {
     await europe.call("SetStandIn", { region: america.name, enabled: true });
     const request = { keyId: `arn:aws:kms:${america.name}:000000000000:${keyId}` };
     const addressedBy = (operation: "Encrypt" | "ScheduleKeyDeletion") =>
-      regionOfKeyIn(europe.parts.access.known, operation, request);
+      regionOfKeyIn(europe.parts.access.known, operation, request, europe.name);
 
     assert.equal(addressedBy("Encrypt"), america.name);
     assert.equal(addressedBy("ScheduleKeyDeletion"), undefined);

@@ -124,8 +124,8 @@ export class Authenticator {
   }
 
   /** The other region that a request addresses through a key's ARN, as if it were signed for it. */
-  regionOfKeyIn(operation: CallName, draft: KeyFields): string | undefined {
-    return regionOfKeyIn(this.#deps.known, operation, draft);
+  regionOfKeyIn(operation: CallName, draft: KeyFields, here: string): string | undefined {
+    return regionOfKeyIn(this.#deps.known, operation, draft, here);
   }
 
   /** What to await before `identify`: the verification of a JWT that is not cached. */

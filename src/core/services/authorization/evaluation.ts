@@ -22,9 +22,8 @@ import {
   isReplica,
   primaryRegionOf,
   ruleOrigin,
-  isHolder,
-  hasSameKeyIn,
 } from "../../secrets/placement.ts";
+import { governingRegion, isKnownIn, sharesKeyWith } from "../../secrets/retired-holders.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { isMatched } from "./protection-rules.ts";
 import type { Requester } from "./authorization.ts";
@@ -278,6 +277,8 @@ function isRepair({ principal }: Requester, action: string): boolean {
 //   explicit deny for this region wins. So is an absent name that a standby rule matches.
 // - A region that stands in for a lost region authorizes requests addressed to that region as the
 //   lost region would.
+//
+// Both still hold once the other region is retired.
 
 /** The evaluation that decides the request. */
 export function evaluationOf(permission: PermissionRequest, state: EvaluationState): Evaluation {
@@ -291,12 +292,12 @@ export function evaluationOf(permission: PermissionRequest, state: EvaluationSta
     return evaluateByRule(originOfAbsent(permission, state), here, evaluate);
   }
   if (secret.placement === undefined) return evaluate(here);
-  if (addressed === undefined || !isHolder(secret, addressed)) {
+  if (addressed === undefined || !isKnownIn(secret, addressed)) {
     return evaluateLocally(secret, state, evaluate);
   }
   // If the key differs here, the lost region's key policy no longer restricts access, so the
   // request must also be allowed as this region.
-  const own = hasSameKeyIn(secret, addressed) ? undefined : evaluateAs(secret, here, evaluate);
+  const own = sharesKeyWith(secret, addressed) ? undefined : evaluateAs(secret, here, evaluate);
   return own === undefined || isAllowed(own) ? evaluateAs(secret, addressed, evaluate) : own;
 }
 
@@ -336,13 +337,13 @@ function evaluateLocally(
   evaluate: Evaluate,
 ): Evaluation {
   const own = evaluateAs(secret, region, evaluate);
-  const lost = known.standsInFor().filter((each) => hasSameKeyIn(secret, each));
+  const lost = known.standsInFor().filter((each) => sharesKeyWith(secret, each));
   if (lost.length === 0 || outcomeOf(own) !== "no_allow") return own;
   return lost.map((each) => evaluateAs(secret, each, evaluate)).find(isAllowed) ?? own;
 }
 
 function evaluateAs({ placement }: SecretRecord, region: string, evaluate: Evaluate): Evaluation {
-  return evaluateByRule(ruleOrigin(placement, region), region, evaluate);
+  return evaluateByRule(governingRegion(placement, region), region, evaluate);
 }
 
 function evaluateByRule(

@@ -32,6 +32,7 @@ import { readRecord, recordsIn, type RecordReader } from "../../storage/codecs/r
 import { holdPlace, relinkPlace } from "../../storage/new-cluster.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
 import { RecordCache, type Cached, type TrackedView } from "./record-cache.ts";
+import { servedRetiredRegions } from "./retired-regions.ts";
 import { sharedCasIn, type SharedCas } from "./shared-cas.ts";
 import { trustedSessionKey } from "./session-key.ts";
 import { personId, type FederatedPerson, foldedAddress } from "../../access/principal.ts";
@@ -311,19 +312,23 @@ export class KnownPrincipals {
    * also accepts requests that are addressed to `us-east-1`.
    */
   standsInFor(): readonly string[] {
-    return this.#standsInFor(
-      "",
-      (view) => readRecord(view, recordTables.standIn, standInId)?.regions ?? [],
-    );
+    return this.#standsInFor("", (view) => [
+      ...servedRetiredRegions(recordsIn(view)).map(({ region }) => region),
+      ...(readRecord(view, recordTables.standIn, standInId)?.regions ?? []),
+    ]);
   }
 
-  /** The rules by which other regions have made this one their standby. */
+  /** The rules by which other regions have made this one their standby, retired regions first. */
   standbyRules(): readonly RulesOfOrigin[] {
-    return this.#standbyRules("", (view) =>
-      (readRecord(view, recordTables.identityHome, identityHomeId)?.regions ?? []).map(
+    return this.#standbyRules("", (view) => [
+      ...servedRetiredRegions(recordsIn(view)).map(({ region, rules }) => ({
+        origin: region,
+        rules: standbyRules(rules),
+      })),
+      ...(readRecord(view, recordTables.identityHome, identityHomeId)?.regions ?? []).map(
         (origin) => ({ origin, rules: standbyRules(rulesFrom(view, origin)) }),
       ),
-    );
+    ]);
   }
 
   /**

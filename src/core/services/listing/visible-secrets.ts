@@ -5,7 +5,7 @@ import { allowedPrefixes, couldAllowAll, couldDeny } from "../../access/statemen
 import { unmintedArn } from "../../../base/arn.ts";
 import { policyAction } from "../../../contract/operations.ts";
 import type { Grant } from "../../../generated/record-types.ts";
-import { ruleOrigin } from "../../secrets/placement.ts";
+import { governingRegion } from "../../secrets/retired-holders.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { effectivePolicies, type EffectivePolicies } from "../authorization/effective-policies.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
@@ -115,7 +115,7 @@ export function listableBy({ deps, caller }: OperationCall): (secret: SecretReco
   const listedBy = new Map<string, boolean>();
   // A replica created by a rule is listed only if the caller may list secrets in its origin region.
   const mayList = (secret: SecretRecord): boolean => {
-    const origin = ruleOrigin(secret.placement, addressed ?? deps.identity.region);
+    const origin = governingRegion(secret.placement, addressed ?? deps.identity.region);
     if (origin === undefined) return true;
     const resource = { named: "*", arn: "*", placed: secret };
     const isListed =

@@ -1,19 +1,22 @@
 // Where a new secret belongs when regions share identities. The region that manages them is the
 // active one. What it creates during a takeover belongs to the region that it took over from, the
 // lender, so that it is replicated there and returns with the failback.
+import type { SecretArn } from "../../../base/arn.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { StatusResponse } from "../../../generated/public-contract.ts";
-import type { IdentityHome } from "../../../generated/record-types.ts";
+import type { IdentityHome, RetiredRegion } from "../../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { isHiddenTombstone, type Placement } from "../../secrets/placement.ts";
+import { firstPlacement, isHiddenTombstone, type Placement } from "../../secrets/placement.ts";
+import { withRetiredHolders } from "../../secrets/retired-holders.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { readRecord } from "../../storage/codecs/record-table.ts";
+import { readRecord, recordsIn } from "../../storage/codecs/record-table.ts";
 import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
 import type { ServiceDeps } from "../deps.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { enforce, isMet, type CallerInState, type Requirement } from "../requirements.ts";
-import { decidingRegion } from "./identity-home.ts";
+import { servedRetiredRegions } from "../authorization/retired-regions.ts";
+import { decidesHere, decidingRegion } from "./identity-home.ts";
 import {
   isMatched,
   matchesAll,
@@ -49,6 +52,8 @@ export function standbyStatus(view: View): Pick<StatusResponse, "standby"> {
     each,
     ...(readRecord(view, recordTables.protectionCopy, each)?.otherStandbys ?? []),
   ]);
+  // A client that still lists a retired region first must find the active one too.
+  otherRegions.push(...servedRetiredRegions(recordsIn(view)).map(({ region }) => region));
   return { standby: { activeRegion: decidingRegion(home), otherRegions } };
 }
 
@@ -88,13 +93,61 @@ export function placementOfNew(
   // A retry creates nothing.
   if (before !== undefined && !isHiddenTombstone(before)) return {};
   requireActive(deps, secret);
+  const addressed = addressedRegion(deps.access.known, caller.principal);
+  const retired = retiredRegionsToJoin(call, secret, needs);
+  // If a retired region's policies decide who reads the secret, the lender's have no say.
   const lender =
-    addressedRegion(deps.access.known, caller.principal) ?? lenderToJoin(call, secret, needs);
+    addressed === undefined || retired.includes(addressed)
+      ? lenderToJoin(call, secret, retired.length === 0 ? needs : () => [])
+      : addressed;
+  const inherited = before?.placement && withRetiredHolders(before.placement, []);
   const placement =
     lender === undefined
-      ? withStandbys(call, secret, before?.placement)
-      : takenFrom(call, lender, { arn: secret.arn, placement: before?.placement });
-  return placement === undefined ? {} : { placement };
+      ? withStandbys(call, secret, inherited)
+      : takenFrom(call, lender, { arn: secret.arn, placement: inherited });
+  if (retired.length === 0) return placement === undefined ? {} : { placement };
+  const placed = { arn: secret.arn, placement: placement ?? inherited };
+  return { placement: underRetiredNames(call, placed, retired) };
+}
+
+function addressedTo({ deps, caller }: OperationCall, signedFor: string): CallerInState {
+  return { deps, caller: { ...caller, principal: { ...caller.principal, signedFor } } };
+}
+
+/**
+ * The retired regions whose clients must find the new secret, oldest first: those whose takeover it
+ * would have joined. The oldest one's policies will decide who reads it, so they must allow it.
+ */
+function retiredRegionsToJoin(call: OperationCall, secret: Matchable, needs: Needs): string[] {
+  const { access, identity } = call.deps;
+  const addressed = addressedRegion(access.known, call.caller.principal);
+  const isCovered = ({ region, rules }: RetiredRegion): boolean => {
+    if (!decidesHere(access.known.records, identity.region)) return false;
+    if (isMatched(standbyRules(rules), secret)) return true;
+    const there = addressedTo(call, region);
+    return isMatched(rules, secret) && isMet(there, needs(there));
+  };
+  const regions = servedRetiredRegions(access.known.records)
+    .filter((each) => each.region === addressed || isCovered(each))
+    .map(({ region }) => region);
+  const [oldest] = regions;
+  if (oldest !== undefined && oldest !== addressed) {
+    enforce(addressedTo(call, oldest), needs(addressedTo(call, oldest)));
+  }
+  return regions;
+}
+
+function underRetiredNames(
+  { deps, keyring }: OperationCall,
+  { arn, placement }: { readonly arn: SecretArn; readonly placement: Placement | undefined },
+  regions: readonly string[],
+): Placement {
+  const known = placement ?? { ...firstPlacement(arn), family: keyring.familyOf(arn, 1) };
+  const governs = [known.protection?.origin ?? deps.identity.region, ...regions.slice(1)];
+  return withRetiredHolders(
+    known,
+    regions.map((region, age) => ({ region, hadSameKey: true, governs: age === 0 ? governs : [] })),
+  );
 }
 
 /** A standby's replica is pending from the start, so that no later write overtakes the creation. */
@@ -114,25 +167,18 @@ function withStandbys(
 }
 
 /** The lender's policies will decide who reads the secret, so they must allow its creation too. */
-function lenderToJoin(
-  { deps, caller }: OperationCall,
-  secret: Matchable,
-  needs: Needs,
-): string | undefined {
+function lenderToJoin(call: OperationCall, secret: Matchable, needs: Needs): string | undefined {
+  const { deps } = call;
   const { view } = deps.group;
   const home = homeIn(view);
   if (home === undefined || decidingRegion(home) !== deps.identity.region) return undefined;
   const standsInFor = deps.access.known.standsInFor();
-  const addressedTo = (signedFor: string): CallerInState => ({
-    deps,
-    caller: { ...caller, principal: { ...caller.principal, signedFor } },
-  });
   const primary = home.regions.find((each) =>
     isMatched(standbyRules(rulesFrom(view, each)), secret),
   );
   if (primary !== undefined) {
     if (!standsInFor.includes(primary)) throw refuseCall("stand_in_required", { region: primary });
-    enforce(addressedTo(primary), needs(addressedTo(primary)));
+    enforce(addressedTo(call, primary), needs(addressedTo(call, primary)));
     return primary;
   }
   return standsInFor.find(
@@ -140,6 +186,6 @@ function lenderToJoin(
       isTakeoverOpen(view, each) &&
       isMatched(rulesFrom(view, each), secret) &&
       !isMatched(rulesFor(view, each), secret) &&
-      isMet(addressedTo(each), needs(addressedTo(each))),
+      isMet(addressedTo(call, each), needs(addressedTo(call, each))),
   );
 }

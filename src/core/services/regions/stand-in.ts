@@ -5,13 +5,15 @@ import { arnIn, type SecretArn } from "../../../base/arn.ts";
 import {
   firstPlacement,
   grown,
-  isHolder,
   owedCopy,
   withNewHome,
   isHiddenTombstone,
   type Placement,
   type RegionCopy,
 } from "../../secrets/placement.ts";
+import { isKnownIn } from "../../secrets/retired-holders.ts";
+import { servedRetiredRegions } from "../authorization/retired-regions.ts";
+import { decidesHere } from "./identity-home.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { readRecord } from "../../storage/codecs/record-table.ts";
@@ -46,12 +48,13 @@ export type KeyFields = Partial<
  * that ARN, and gRPC has no signature that could name the region.
  *
  * A change is served in this way only after a takeover. Before that, deleting the primary region's
- * key by its ARN must not delete the standby's.
+ * key by its ARN must not delete the standby's. A retired region's ARN names the active one's key.
  */
 export function regionOfKeyIn(
   known: Pick<KnownPrincipals, "standsInFor" | "records">,
   operation: CallName,
   draft: KeyFields,
+  here: string,
 ): string | undefined {
   const keyId =
     draft.keyId ??
@@ -62,8 +65,30 @@ export function regionOfKeyIn(
   const region = keyId && /^arn:aws:kms:([^:]+):/.exec(keyId)?.[1];
   if (!region || !known.standsInFor().includes(region)) return undefined;
   if (operationKind(operation) !== "write") return region;
+  if (servedRetiredRegions(known.records).some((each) => each.region === region)) {
+    return decidesHere(known.records, here) ? region : undefined;
+  }
   const home = known.records.get(recordTables.identityHome, identityHomeId);
   return home?.before === region ? region : undefined;
+}
+
+/**
+ * The region whose ARNs applications should store, because another region stands in for it. The
+ * regions that share identities list each other in one order, which no move changes, so all of them
+ * choose the same one.
+ */
+export function findLastingRegion(
+  known: Pick<KnownPrincipals, "standsInFor" | "records">,
+  here: string,
+): string | undefined {
+  const { records } = known;
+  const [oldest] = servedRetiredRegions(records);
+  if (oldest !== undefined) return oldest.region;
+  const regions = records.get(recordTables.identityHome, identityHomeId)?.regions ?? [];
+  const hasStandIn = regions.some(
+    (each) => records.get(recordTables.protectionCopy, each)?.standsIn,
+  );
+  return regions.find((each) => (each === here ? hasStandIn : known.standsInFor().includes(each)));
 }
 
 /** Translates an ARN to this region, if the caller addressed the lost region and used its ARN. */
@@ -77,7 +102,7 @@ export function localArn(
 
 /** Whether a secret exists for a request addressed to `addressed` (undefined: this region). */
 export function isVisible(secret: SecretRecord, addressed: string | undefined): boolean {
-  return !isHiddenTombstone(secret) && (addressed === undefined || isHolder(secret, addressed));
+  return !isHiddenTombstone(secret) && (addressed === undefined || isKnownIn(secret, addressed));
 }
 
 /** The replication state of a local secret, as if it had been taken over from `origin`. */

@@ -1,6 +1,12 @@
 // Encodes and decodes the replication state (placement) in a secret's row.
 import { epochMs } from "../../../base/ids.ts";
-import type { CopyTask, DocumentMark, Placement, RegionCopy } from "../../secrets/placement.ts";
+import type {
+  CopyTask,
+  DocumentMark,
+  Placement,
+  RegionCopy,
+  RetiredHolder,
+} from "../../secrets/placement.ts";
 import { counterOf, idOf, internal, MalformedBytesError, type Fields } from "./internal-codec.ts";
 
 type Maybe<Field> = Field | null | undefined;
@@ -25,6 +31,7 @@ export function placementTo(placement: Placement | undefined): Fields<"Placement
     ruleRegions: placement.protection && [...placement.protection.regions],
     returned: placement.returned,
     began: placement.began,
+    retired: placement.retired?.map((each) => ({ ...each, governs: [...each.governs] })),
   };
 }
 
@@ -43,6 +50,15 @@ export function placementFrom(row: Maybe<Fields<"PlacementRow">>): Placement | u
     ...protectionFrom(row),
     ...(row.returned === true && { returned: true }),
     ...(row.began && { began: row.began }),
+    ...(row.retired?.length && { retired: row.retired.map(retiredHolderFrom) }),
+  };
+}
+
+function retiredHolderFrom(row: Fields<"RetiredHolderRow">): RetiredHolder {
+  return {
+    region: idOf(row.region, "a retired region"),
+    hadSameKey: row.hadSameKey === true,
+    governs: (row.governs ?? []).map((region) => idOf(region, "a governed region")),
   };
 }
 

@@ -49,6 +49,7 @@ export const recordTables = {
     }),
   })),
   person: recordTable("person", "Person", "people", "keep"),
+  retiredRegions: recordTable("region-retired", "RetiredRegions", "identities", "keep"),
   protectionCopy: recordTable("region-protection-copy", "ProtectionCopy", "rules", "keep"),
   protectionRules: recordTable("region-protection", "ProtectionRules", "rules", "keep"),
   standIn: recordTable("region-stand-in", "StandIn", "rules", "keep"),

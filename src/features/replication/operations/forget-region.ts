@@ -18,7 +18,6 @@ import { distrust, noteExposure } from "../../../core/services/regions/distrust.
 import {
   putRevocation,
   revocationCount,
-  keyReplacementId,
 } from "../../../core/services/regions/revocation-records.ts";
 import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
@@ -27,27 +26,40 @@ import { identityHome } from "../identity-source.ts";
 import { requireEverLinked, requireKnown } from "../known-regions.ts";
 import { sessionKeyId } from "../../../core/services/authorization/session-key.ts";
 import { newSessionKey } from "../sending/session-key.ts";
-import { forgetIdentities } from "./identity-handlers.ts";
-import { forgetProtection } from "./protection-handlers.ts";
+import { changeRetired, dropLink, forgetIdentities } from "../retire-regions.ts";
+import { retiredRegions } from "../../../core/services/authorization/retired-regions.ts";
+import { requireDecidesHere } from "../../../core/services/regions/identity-home.ts";
+import {
+  findRetiredHolder,
+  otherRetiredHolders,
+  withRetiredHolders,
+} from "../../../core/secrets/retired-holders.ts";
 import { putPast } from "../region-past.ts";
 import { isBootstrapToken } from "../../../core/access/principal.ts";
 import { recordTables, identityHomeId } from "../../../core/storage/codecs/record-tables.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
-const { region: regions, keyReplacement: replacements, accessToken, accessKey } = recordTables;
+const { region: regions, accessToken, accessKey } = recordTables;
 
 export const forgetRegion: Handler<"ForgetRegion"> = async (
   call,
   { region, dryRun = false, stolen = false },
 ) => {
-  const { group, access } = call.deps;
+  const { group, access, identity } = call.deps;
+  const retired = retiredRegions(access.known.records).find((each) => each.region === region);
+  if (retired?.isDisabled === false && !stolen) {
+    // Nothing is left to forget, unless this region was restored to a time when it was linked.
+    if (!dryRun) await noteContact(call, region, "forgotten");
+    return { secrets: 0, standsIn: true, isRetired: true };
+  }
+  if (retired !== undefined) requireDecidesHere(access.known.records, identity.region);
   const disabled = stolen ? await disown(call, region, { dryRun }) : [];
   const isLinked = readRecord(group.view, regions, region) !== undefined;
   const standsIn =
     isLinked && supports(group.view, "followUps") && access.known.standsInFor().includes(region);
   const isKept = standsIn || stolen;
   const secrets = await dropReplicas(call, region, { dryRun: dryRun || isKept });
-  if (secrets === 0) requireEverLinked(call, region);
+  if (secrets === 0 && retired === undefined) requireEverLinked(call, region);
   if (dryRun) return { secrets, standsIn, disabled };
   await changeRecords(call, (records) => {
     const last = records.get(regions, region);
@@ -72,7 +84,8 @@ async function dropReplicas(
   { dryRun }: { readonly dryRun: boolean },
 ): Promise<number> {
   const hasReplica = ({ placement }: SecretRecord): boolean =>
-    placement?.copies.some((copy) => copy.region === region) === true;
+    placement?.copies.some((copy) => copy.region === region) === true ||
+    findRetiredHolder(placement, region) !== undefined;
   let secrets = 0;
   let batch: string[] = [];
   const forget = async (): Promise<void> => {
@@ -80,7 +93,8 @@ async function dropReplicas(
       const { placement } = secret;
       if (placement === undefined) return undefined;
       const copies = placement.copies.filter((copy) => copy.region !== region);
-      const next = { ...withoutOrigin(placement, region), copies };
+      const retired = otherRetiredHolders(placement, region);
+      const next = { ...withRetiredHolders(withoutOrigin(placement, region), retired), copies };
       // The other replicas learn of this only from a new document. Until then, they assume that the
       // primary updates the forgotten replica, and do not report it as stranded.
       const hasOthers = !isReplica(secret) && copies.length > 0;
@@ -99,14 +113,10 @@ async function dropReplicas(
 }
 
 function dropRecords(records: PlannedRecords, region: string, here: string): void {
-  records.remove(regions, region);
   forgetIdentities(records, region, here);
-  records.remove(recordTables.takeover, region);
-  forgetProtection(records, region);
-  // No secret says any more whether that region had it.
-  const replaced = records.get(replacements, keyReplacementId);
-  if (replaced?.region === region) {
-    records.put(replacements, keyReplacementId, { ...replaced, region: "" });
+  dropLink(records, region);
+  if (retiredRegions(records).some((each) => each.region === region)) {
+    changeRetired(records, { region, here }, () => undefined);
   }
 }
 

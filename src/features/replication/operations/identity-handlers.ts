@@ -20,7 +20,6 @@ import {
   takenOver,
   putFollowed,
   putShared,
-  withoutRegion,
   changeIdentityHome,
 } from "../identity-source.ts";
 import { isLinkError, probe, type RegionWire } from "../region-wire.ts";
@@ -150,16 +149,4 @@ export async function handOverIdentities(
     );
   }
   return identityHome(group.view)?.givenTo === undefined;
-}
-
-/** Stops sharing with a region, so that one that later joins under its name gets no identities. */
-export function forgetIdentities(records: PlannedRecords, region: string, here: string): void {
-  const home = records.get(table, identityHomeId);
-  if (home?.regions.includes(region) !== true) return;
-  const left = withoutRegion(home, region);
-  if (left === undefined) records.remove(table, identityHomeId);
-  else records.put(table, identityHomeId, left);
-  // A follower keeps the session key's record, but distrusts it until the source replaces it.
-  if (left !== undefined && left.region !== here) return;
-  records.remove(recordTables.sessionKey, sessionKeyId);
 }

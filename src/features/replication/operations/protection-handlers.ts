@@ -3,7 +3,7 @@
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { epochMs } from "../../../base/ids.ts";
 import { requireSupport } from "../../../core/machine/feature-level.ts";
-import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
+import { changeRecords } from "../../../core/services/change-records.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import type {
   AuthorizedCall,
@@ -27,13 +27,15 @@ import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { since } from "../../../contract/feature-levels.ts";
 import { fetchTargetStatus } from "../protection/target-status.ts";
 import { isLinkError, reached, type RegionWire } from "../region-wire.ts";
+import { retiredRegions } from "../../../core/services/authorization/retired-regions.ts";
+import { changeRetired } from "../retire-regions.ts";
 import { callRegion } from "../relayed-calls.ts";
 import { isRebuilt, isSharedWith } from "../peer-gaps.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
 
 const { readinessReport } = replicationTables;
-const { protectionRules: table, protectionCopy } = recordTables;
+const { protectionRules: table } = recordTables;
 
 export function protectionHandlers(
   protection: RegionProtection,
@@ -147,6 +149,16 @@ async function ownReadiness(
 
 /** While enabled, policies that name the other region can also allow requests served here. */
 const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
+  const { access, identity } = call.deps;
+  if (retiredRegions(access.known.records).some((each) => each.region === region)) {
+    await changeRecords(call, (records) => {
+      changeRetired(records, { region, here: identity.region }, (retired) => ({
+        ...retired,
+        isDisabled: !enabled,
+      }));
+    });
+    return {};
+  }
   if (enabled) {
     requireSupport(call.deps.group.view, "protection");
     requireKnown(call, region);
@@ -160,14 +172,6 @@ const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
   });
   return {};
 };
-
-/** Deletes a region's protection state, so a later region of the same name inherits none. */
-export function forgetProtection(records: PlannedRecords, region: string): void {
-  records.remove(table, region);
-  records.remove(readinessReport, region);
-  records.remove(protectionCopy, region);
-  writeStandIn(records, region, []);
-}
 
 /** Returns the last readiness findings from `from`, and whether this region stands in for it. */
 export function reportedFindings(

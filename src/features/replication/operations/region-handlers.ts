@@ -43,6 +43,8 @@ import type { Handler, OperationCall, HandlersFor } from "../../../core/services
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { recordCreator } from "../../../core/services/cluster/join-tokens.ts";
 import { forgottenTrouble, putLinked, rebuiltDetails } from "../peer-gaps.ts";
+import { requireNotRetired } from "../retire-regions.ts";
+import { servedRetiredRegions } from "../../../core/services/authorization/retired-regions.ts";
 import { putPast } from "../region-past.ts";
 import { isOnHold } from "../../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
@@ -89,7 +91,8 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
     const { view } = call.deps.group;
     const regions = (await knownRegions(view)).map(async (known) => {
       const { region, clusterId, addresses, knownSince } = known;
-      const { heardAt, calledAt, trouble, remote } = links.stateOf(known.region);
+      const state = links.stateOf(known.region);
+      const { heardAt, calledAt, remote } = state;
       const lag = await lagOf(known.region, view);
       const now = call.deps.clock.now();
       return {
@@ -103,7 +106,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
           holdTrouble(view) ??
           forgottenTrouble(call, known) ??
           rebuiltTrouble(call, known.region) ??
-          trouble ??
+          state.trouble ??
           replicationTrouble(view, known.region, lag) ??
           identityTrouble(view, known.region, remote),
         hasOrphans: remote?.hasOrphans,
@@ -213,6 +216,7 @@ function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<
     if ((await knownRegions(group.view)).length >= maxKnownRegions) {
       throw refuseCall("region_join_impossible", { reason: "too_many" });
     }
+    requireNotRetired(call.deps.access.known.records, ticket.region);
     const standby = ticket.token.startsWith(standbyMark);
     if (standby) requireSupport(group.view, "standby");
     if (standby && isConfirmed !== true) {
@@ -258,7 +262,8 @@ function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<
       inviter,
       waitSeconds,
     });
-    return { ...joined, readiness };
+    const retired = servedRetiredRegions(call.deps.access.known.records);
+    return { ...joined, readiness, retiredRegions: retired.map(({ region }) => region) };
   };
 }
 

@@ -11,6 +11,7 @@ import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import type { RegionWire } from "../region-wire.ts";
+import { ReplicaRetirer } from "./retire-replicas.ts";
 import { withoutRuleReplica, dependenciesOf } from "./rules.ts";
 import { otherStandbys } from "../stored-rules.ts";
 import { fetchTargetStatus } from "./target-status.ts";
@@ -44,12 +45,14 @@ export class RuleApplier {
   readonly #wire: RegionWire;
   /** Creates an internal call, made by the node itself, with a fresh deadline. */
   readonly #call: () => OperationCall;
+  readonly #retirer: ReplicaRetirer;
   #sweep: Sweep | undefined;
   #due = new Set<string>();
 
   constructor(wire: RegionWire, call: () => OperationCall) {
     this.#wire = wire;
     this.#call = call;
+    this.#retirer = new ReplicaRetirer(call);
   }
 
   visitSoon(names: readonly string[]): void {
@@ -58,6 +61,8 @@ export class RuleApplier {
 
   /** Throws `RefusedError` and `RegionUnreachable`; the next run repeats what was left. */
   async run(to: KnownRegion): Promise<void> {
+    // A new replica must get this region as its rule's origin, and not a retired one.
+    await this.#retirer.run();
     const { group, clock } = this.#call().deps;
     const stored = group.view.record({ table: table.name, id: to.region });
     const due = this.#due;

@@ -9,7 +9,13 @@ import { admitStandby } from "../standby-setup.ts";
 import { serveRelayed } from "../relayed-calls.ts";
 import { listReads } from "../replica-reads.ts";
 import { differentBuckets } from "../document-digests.ts";
-import { ownAddresses, cardFrom, ownCard, type RegionServiceDeps } from "../known-regions.ts";
+import {
+  knownRegions,
+  ownAddresses,
+  cardFrom,
+  ownCard,
+  type RegionServiceDeps,
+} from "../known-regions.ts";
 import { type LinkResponse, type LinkCall, type LinkRequest } from "../region-wire.ts";
 import { listLostHandovers } from "../lost-handovers.ts";
 import { listPrimaries } from "../primary-states.ts";
@@ -38,6 +44,7 @@ import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { takePurged } from "../purged-records.ts";
 import { featureLevel } from "../../../core/machine/feature-level.ts";
 import { findLackingFeature } from "../region-support.ts";
+import { requireNotRetired } from "../retire-regions.ts";
 import { backlogFor } from "../sending/backlog.ts";
 import { reportKeys } from "../key-reports.ts";
 
@@ -177,12 +184,16 @@ export async function admitRegion(
   // The caller runs an earlier release, so it gets an error that it knows.
   const isTooOld = canFollow !== true || (await findLackingFeature(call, level ?? 0)) !== undefined;
   if (standby && isTooOld) throw refuseCall("upgrade_under_way", {});
+  const admission = {
+    joining: { region: joining.region, featureLevel: level ?? 0 },
+    linked: await knownRegions(call.deps.group.view),
+  };
   const plan = (records: PlannedRecords): boolean => {
     const known = records.get(regions, joining.region);
     const isAgain =
       known?.clusterId === joining.clusterId && hasSameBytes(known.signingKey, joining.signingKey);
     const presented = records.get(tickets, ticket);
-    const setUp = (): boolean => standby && admitStandby(records, call.deps, joining.region);
+    const setUp = (): boolean => standby && admitStandby(records, call.deps, admission);
     if (presented === undefined) {
       const hasTakenOver = isAgain && setUp();
       // Without a valid token, a call can only confirm what is already set up.
@@ -195,6 +206,7 @@ export async function admitRegion(
     if (hasEndedWithCreator(call.deps, "InviteRegion", ticket, { standby })) {
       throw refuseCall("region_ticket_refused", { reason: "revoked" });
     }
+    requireNotRetired(records, joining.region);
     records.remove(tickets, ticket);
     putPast(records, call.deps.group.view, joining);
     // The region's cursor is never reset, so that an earlier batch cannot be replayed.

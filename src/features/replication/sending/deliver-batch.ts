@@ -42,7 +42,8 @@ const unreadable: ItemAnswer = {
 
 const tooNew: ItemAnswer = {
   outcome: outcomes.ITEM_OUTCOME_FAILED,
-  reason: "It defines an environment, and is sent once every node of that region is upgraded.",
+  reason:
+    "It defines an environment or belongs to a retired region, and is sent once every node of that region is upgraded.",
 };
 
 /** A batch's sequence number, and the digest of the batch before it. */

@@ -1,0 +1,15 @@
+// The ARN of a key that the command line and the console give to applications.
+import { arnIn } from "../base/arn.ts";
+import type { StatusResponse } from "../generated/public-contract.ts";
+
+/**
+ * A sops file stores the ARN, which must therefore work in every region, and after every move.
+ * Without a stand-in, only the region to which a failback will return the keys is known.
+ */
+export function lastingArn(
+  arn: string,
+  status: Pick<StatusResponse, "region" | "lastingRegion" | "replacedRegion">,
+): string {
+  const lasting = status.lastingRegion ?? status.replacedRegion;
+  return status.region && lasting ? arnIn(arn, status.region, lasting) : arn;
+}
