@@ -13,7 +13,10 @@ describe("region status", () => {
     const { stdout, stderr } = await regionStatus({ silentSince: 1_000 });
 
     assert.match(stdout, /NothingArrivedSince/);
-    assert.match(stderr, /Nothing has arrived from far since .*region invite" in far/);
+    assert.match(
+      stderr,
+      /Nothing has arrived from far since .*region status" in far shows why, and how to link/,
+    );
   });
 
   it("moves no column of the text format when a link falls silent", async () => {

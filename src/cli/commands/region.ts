@@ -81,7 +81,7 @@ const declared = [
         await confirmDespite(keys, self.opts<PlanOptions>());
         const message = await client.joinRegion({ ticket });
         const { region = "" } = message;
-        const { waiting } = follow ? await followIdentities(client, { region }) : {};
+        const { waiting } = follow ? await followInviter(client, region) : {};
         if (waiting) {
           throw new CommandFailure(
             "identities_not_shared",
@@ -234,6 +234,26 @@ async function followIdentities(
   const cause = `${request.region} does not share its identities with ${own} yet`;
   const hint = `Run ${quotedCommand("region identities share", own)} there. This region then takes them over.`;
   return { message, waiting: [cause, hint] };
+}
+
+/**
+ * A restored primary believes that it manages the identities, until its first contact with the
+ * region that has taken over. That contact can also end the caller's credential.
+ */
+async function followInviter(
+  client: HoldfastClient,
+  region: string,
+): Promise<Pick<Awaited<ReturnType<typeof followIdentities>>, "waiting">> {
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await followIdentities(client, { region });
+    } catch (error) {
+      if (!isCallError(error)) throw error;
+      if (attempt > 0 && error.awsType === "UnrecognizedClientException") return {};
+      if (error.code !== "identities_decided_here" || attempt === 25) throw error;
+    }
+    await pause(200);
+  }
 }
 
 function followedText(region: string): string {

@@ -11,11 +11,6 @@ export function silentLink(
   return {
     status: "warning",
     message: `Nothing has arrived from ${other} since ${since}, so the replicas in ${here} may be out of date.`,
-    remedy: `${quotedCommand("region status")} in ${other} shows why. ${inviteAgain(here, other)}`,
+    remedy: `${quotedCommand("region status")} in ${other} shows why, and how to link the regions again.`,
   };
-}
-
-/** A region learns the new addresses of another only from a call that succeeds. */
-export function inviteAgain(moved: string, other: string): string {
-  return `If the nodes of ${moved} have new addresses, run ${quotedCommand("region invite")} in ${other}, and ${quotedCommand("region join", "TOKEN")} in ${moved}.`;
 }

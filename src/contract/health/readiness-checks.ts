@@ -43,10 +43,6 @@ export const readiness = {
     fixes: [
       ["from", commandLine("region status")],
       ["to", "start and unseal its nodes, or repair the connection between the region ports"],
-      [
-        "to",
-        `if its nodes have new addresses, run ${quotedCommand("region join", "TOKEN")} with a token from ${quotedCommand("region invite")} in FROM`,
-      ],
     ],
   },
   only_replicas: {

@@ -4,11 +4,13 @@ import { hasSameBytes } from "../../base/bytes.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
-import { decidesHere, decidingRegion } from "../../core/services/regions/identity-home.ts";
+import { decidingRegion } from "../../core/services/regions/identity-home.ts";
 import type { ProposingCall, OperationCall } from "../../core/services/operation-call.ts";
 import { counterOf, type Fields } from "../../core/storage/codecs/internal-codec.ts";
-import { readRecord, recordsIn } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { identityHome } from "./identity-source.ts";
+import { describeRelink } from "./relink-advice.ts";
+import { findLender } from "./takeover.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { recordTables, identityHomeId } from "../../core/storage/codecs/record-tables.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -58,14 +60,16 @@ export function rebuiltDetails(
 /** What to do about a region that was forgotten, and is still stood in for. */
 export function forgottenTrouble(
   { deps }: Pick<OperationCall, "deps">,
-  { region, clusterId }: KnownRegion,
+  known: KnownRegion,
 ): string | undefined {
+  const { region, clusterId } = known;
   if (clusterId !== "") return undefined;
-  const follow = decidesHere(recordsIn(deps.group.view), deps.identity.region);
-  return (
-    `${region} is no longer trusted. Once it runs as a new cluster, run ${quotedCommand("region invite")} here, and ${quotedCommand("region join", "TOKEN", { follow })} there. ` +
-    `If it will never return, end any stand-in with ${quotedCommand("region stand-in disable", region)}, and run ${quotedCommand("region forget", region)}.`
-  );
+  const isReplaceable =
+    findLender(deps.group.view) === region && deps.access.known.standsInFor().includes(region);
+  const otherwise = isReplaceable
+    ? `add a standby with another name in the active region; the name ${region} then goes on working`
+    : `end any stand-in with ${quotedCommand("region stand-in disable", region)}, and run ${quotedCommand("region forget", region)}`;
+  return `${region} is no longer trusted. Once it runs as a new cluster, ${describeRelink(deps, known)}. If it will never return, ${otherwise}.`;
 }
 
 /** Throws `region_rebuilt`, or `region_unreachable` for a region that was forgotten. */

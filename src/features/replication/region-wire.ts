@@ -1,4 +1,5 @@
 // Calls between regions, and their encoding. A node sends them over the network, tests in process.
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { OpenError } from "../../core/crypto/open-error.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
@@ -39,7 +40,8 @@ export async function reached<Reply>(send: () => Promise<Reply>): Promise<Reply>
     return await send();
   } catch (error) {
     if (!(error instanceof RegionUnreachable)) throw error;
-    throw refuseCall("region_unreachable", { reason: error.message });
+    const reason = `${error.message}. ${quotedCommand("region status")} says how to link it again.`;
+    throw refuseCall("region_unreachable", { reason });
   }
 }
 

@@ -33,7 +33,7 @@ import { lagOf } from "../sending/failed-replicas.ts";
 import { unlinkedFollowers } from "../shared/region-moves.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { takeoverStatus } from "../../../core/services/regions/new-secrets.ts";
-import { inviteAgain, silentLink } from "../../../contract/health/links.ts";
+import { silentLink } from "../../../contract/health/links.ts";
 
 type Links = ResponseOf<"ListRegions">;
 
@@ -101,7 +101,7 @@ function linkProblem(
       region === replacedRegion
         ? "This region has already taken over from it."
         : `If ${region} is the active region and stays down, you can take over with ${quotedCommand("region failover", { to: here })}.`;
-    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. ${inviteAgain(region, here)} ${takeover}`;
+    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. ${takeover}`;
     return { region, ...errorOf(message, remedy) };
   }
   if (behindSeconds > defaultMaxLagSeconds) {

@@ -43,8 +43,11 @@ import type { Handler, OperationCall, HandlersFor } from "../../../core/services
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { recordCreator } from "../../../core/services/cluster/join-tokens.ts";
 import { forgottenTrouble, putLinked, rebuiltDetails } from "../peer-gaps.ts";
+import { describeRelink } from "../relink-advice.ts";
 import { requireNotRetired } from "../retire-regions.ts";
 import { servedRetiredRegions } from "../../../core/services/authorization/retired-regions.ts";
+import { withoutPeriod } from "../../../contract/health/finding.ts";
+import type { KnownRegion } from "../../../generated/record-types.ts";
 import { putPast } from "../region-past.ts";
 import { isOnHold } from "../../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
@@ -106,7 +109,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
           holdTrouble(view) ??
           forgottenTrouble(call, known) ??
           rebuiltTrouble(call, known.region) ??
-          state.trouble ??
+          linkTrouble(call, known, state) ??
           replicationTrouble(view, known.region, lag) ??
           identityTrouble(view, known.region, remote),
         hasOrphans: remote?.hasOrphans,
@@ -152,6 +155,15 @@ function holdTrouble(view: QueryView): string | undefined {
 function rebuiltTrouble(call: Pick<OperationCall, "deps">, region: string): string | undefined {
   const facts = rebuiltDetails(call, region);
   return facts && describeRefusal({ code: "region_rebuilt", facts });
+}
+
+function linkTrouble(
+  { deps }: Pick<OperationCall, "deps">,
+  known: KnownRegion,
+  { trouble, isFailing }: LinkState,
+): string | undefined {
+  if (trouble === undefined || !isFailing) return trouble;
+  return `${withoutPeriod(trouble)}. If ${known.region} was restored or rebuilt, or has new addresses, ${describeRelink(deps, known)}.`;
 }
 
 /** Reports an identity source that does not share, as when its backup predates the sharing. */

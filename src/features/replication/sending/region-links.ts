@@ -39,6 +39,8 @@ export interface LinkState {
   readonly calledAt: number | undefined;
   /** Why the last round, or the last comparison of replicas, failed. */
   readonly trouble: string | undefined;
+  /** Whether the last round failed. */
+  readonly isFailing: boolean;
   /** What the region reported in the last successful round. */
   readonly remote:
     | Pick<PushRound, "hasOrphans" | "sharesIdentities" | "appliedBatches" | "featureLevel">
@@ -88,8 +90,9 @@ export class RegionLinks {
   }
 
   stateOf(region: string): LinkState {
-    const { heardAt, calledAt, trouble, comparison, remote } = this.#linkTo(region);
-    return { heardAt, calledAt, trouble: trouble ?? comparison.trouble, remote };
+    const { heardAt, calledAt, trouble, comparison, remote, failures } = this.#linkTo(region);
+    const isFailing = failures > 0;
+    return { heardAt, calledAt, trouble: trouble ?? comparison.trouble, isFailing, remote };
   }
 
   /** Why the last round failed. Unlike `stateOf`, this ignores the findings of comparisons. */

@@ -19,7 +19,6 @@ import {
   type RegionWire,
 } from "../region-wire.ts";
 import { namesRegion } from "../receiving/serve-link-call.ts";
-import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 /** A region's addresses, and the identity that its nodes must prove. */
 export type RegionAddress = Pick<KnownRegion, "region" | "clusterId" | "authority" | "addresses">;
@@ -73,10 +72,7 @@ export class RegionCaller implements RegionWire, Disposable {
       reasons.push(response);
     }
     const reason = reasons.length === 0 ? "it has announced no address" : reasons.join("; ");
-    const advice = reason.includes("certificate")
-      ? `. If it was restored or rebuilt, link the regions again: run ${quotedCommand("region invite")} here, and ${quotedCommand("region join", "TOKEN")} there`
-      : "";
-    throw new RegionUnreachable(`${region.region} is unreachable: ${reason}${advice}`);
+    throw new RegionUnreachable(`${region.region} is unreachable: ${reason}`);
   }
 
   /** Fails all calls in flight. */

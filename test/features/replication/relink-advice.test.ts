@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { beforeEach, describe, it } from "mocha";
+import { describeRelink } from "../../../src/features/replication/relink-advice.ts";
+import { from, ProtectedFleet, to } from "./protected-fleet.ts";
+import type { RegionInProcess } from "./region-in-process.ts";
+
+describe("the way to link a region again", () => {
+  let regions: ProtectedFleet;
+
+  /** The flag that the advice adds to a plain invitation and join, if any. */
+  const flagFor = (here: RegionInProcess, other: string): string | undefined =>
+    /--\w+/.exec(describeRelink(here.parts, here.known(other) ?? assert.fail(other)))?.[0];
+
+  beforeEach(async () => {
+    regions = await ProtectedFleet.open("separate");
+  });
+
+  it("is a plain link between regions that do not share identities", () => {
+    assert.equal(flagFor(regions.america, to), undefined);
+  });
+
+  it("is to follow where a rule replicates only some secrets", async () => {
+    await regions.protect({ prefix: "app/" });
+
+    assert.equal(flagFor(regions.america, to), "--follow");
+  });
+
+  describe("between a primary and its standby", () => {
+    beforeEach(async () => {
+      const { ticket } = await regions.america.call("InviteRegion", { standby: true });
+      await regions.europe.call("JoinRegion", { ticket, standby: true });
+      await regions.settle();
+      await regions.settle();
+    });
+
+    it("is a standby's token in the active region only", async () => {
+      assert.equal(flagFor(regions.america, to), "--standby");
+      assert.equal(flagFor(regions.europe, from), undefined);
+      await regions.europe.call("FailOver", { from });
+      assert.equal(flagFor(regions.europe, from), "--standby");
+    });
+
+    it("is to follow once the other region is forgotten", async () => {
+      await regions.europe.call("FailOver", { from });
+      await regions.europe.call("ForgetRegion", { region: from });
+
+      assert.equal(flagFor(regions.europe, from), "--follow");
+    });
+
+    it("is a plain link in a restored region, which may have been replaced", async () => {
+      const restored = await regions.fleet.restore(regions.america, regions.america.keep());
+
+      assert.equal(flagFor(restored, to), undefined);
+    });
+  });
+});
