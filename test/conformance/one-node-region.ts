@@ -35,6 +35,8 @@ export interface WholeNode extends AsyncDisposable {
   readonly fatal: { readonly error: unknown };
   /** Stops it, and starts it again over its files as `meanwhile` leaves them. */
   restart(meanwhile: () => void): Promise<void>;
+  /** Does nothing if it is stopped, as after a restart that failed. */
+  stop(): Promise<void>;
 }
 
 export async function startWholeNode(
@@ -72,15 +74,19 @@ export async function startWholeNode(
       features,
     );
   let node = await start();
+  let stopping: Promise<void> | undefined;
+  const stop = (): Promise<void> => (stopping ??= node.close(0));
   return {
     get node() {
       return node;
     },
     restart: async (meanwhile) => {
-      await node.close(0);
+      await stop();
       meanwhile();
       node = await start();
+      stopping = undefined;
     },
+    stop,
     tls,
     credentials,
     fatal,
@@ -88,7 +94,7 @@ export async function startWholeNode(
     grpc: `127.0.0.1:${String(grpc)}`,
     httpsPort: Number(https),
     [Symbol.asyncDispose]: async () => {
-      await node.close(0);
+      await stop();
       await folder[Symbol.asyncDispose]();
     },
   };
