@@ -64,6 +64,8 @@ export interface Running {
   readonly status?: () => Partial<StatusResponse>;
   readonly health?: () => Partial<NodeHealth>;
   readonly report?: () => Partial<NodeReport>;
+  /** Tries now what it otherwise tries daily, because `doctor` asks. Takes at most 3 seconds. */
+  readonly recheck?: () => Promise<void>;
   /** Serves a request of another member. Undefined if it is not this feature's. */
   readonly servePeer?: (request: ReceivedRequest) => Promise<ForwardedResponse> | undefined;
   readonly console?: WebConsole;

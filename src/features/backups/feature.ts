@@ -10,6 +10,7 @@ import {
   backupMetrics,
   backupStatusOf,
 } from "./scheduled-backups.ts";
+import { notCheckedYet } from "../../contract/health/finding.ts";
 import { openStore } from "./open-store.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
 
@@ -19,6 +20,8 @@ interface Node extends NodeParts<{ readonly backup?: BackupSettings | undefined 
 }
 
 const requirements: RequirementTable<"CreateBackup"> = { CreateBackup: () => [toBackUp] };
+
+const unread = notCheckedYet("the leader has not finished reading the newest backup");
 
 export const backups = defineFeature({
   name: "backups",
@@ -50,6 +53,13 @@ export const backups = defineFeature({
         const backup = backupStatusOf(reported);
         return backup ? { backup } : {};
       },
+      checks: async () => ({
+        backups: [
+          [schedule?.isUnread ? unread : undefined],
+          "The newest backup reads back.",
+        ] as const,
+      }),
+      recheck: async () => schedule?.recheck(),
       poll: () => schedule?.poll(),
       close: async () => schedule?.close(),
     };

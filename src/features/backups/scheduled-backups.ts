@@ -5,17 +5,22 @@
 //
 // A leader that finds a recorded name verifies that file before it writes another. A change of
 // leader therefore neither skips an interval nor takes a second backup in it.
+//
+// The newest backup counts as verified only for as long as it reads back. The leader looks for its
+// name every ten minutes, and reads all of it after an election, daily, and when `doctor` asks.
 import { basename } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { backoffMs } from "../../base/backoff.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
-import type { BackupSchedule } from "../../generated/record-types.ts";
+import type { BackupSchedule, VerifiedBackup } from "../../generated/record-types.ts";
 import type { Log } from "../../core/observability/log.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { BackupService } from "./create-backup.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { NodeIdentity } from "../../core/storage/recovery.ts";
+import { BackupError } from "../../core/storage/backups/backup-format.ts";
+import { dayMs } from "../../core/secrets/limits.ts";
 import { durationMs } from "../../base/time-text.ts";
 import {
   backupName,
@@ -58,10 +63,21 @@ interface StoredBackup extends CheckedBytes {
   readonly name: string;
 }
 
+/** When this node last read the whole of a verified backup. */
+interface Reading {
+  readonly location: string;
+  readonly endedAtMs: number;
+  readonly tookMs: number;
+}
+
 const retry = { firstMs: 5_000, mostMs: 300_000 };
 /** If removing this many backups frees too little, something else is filling the destination. */
 const maxEvictions = 3;
 const listEveryMs = 600_000;
+/** Any principal may run `doctor`, so a larger backup is read only daily. */
+const maxRecheckedBytes = 64 * 1_048_576;
+const recheckWaitMs = 3_000;
+const maxWaiting = 100;
 /** A dead network mount never returns: a node that is stopping waits this long for it. */
 const closeTimeoutMs = 3_000;
 
@@ -71,20 +87,57 @@ export class ScheduledBackups {
   /** Aborts the attempt in progress when this node stops leading. */
   #attempt: AbortController | undefined;
   #listAtMs = 0;
+  #reading: Reading | undefined;
+  #wasUnreachable = false;
+  /** Those who wait for the end of a round that has not begun. */
+  readonly #waiting: (() => void)[] = [];
 
   constructor(deps: ScheduledBackupsDeps) {
     this.#deps = deps;
     this.#job = new BackgroundJob(deps, {
       name: "backups",
       conditions: onLeader(deps.services),
-      round: () => this.#round(),
+      round: () => {
+        const waiting = this.#waiting.splice(0);
+        return this.#round().finally(() => {
+          for (const resume of waiting) resume();
+        });
+      },
     });
   }
 
   /** Called when leadership may have changed. Cheap. */
   poll(): void {
-    if (!this.#job.mayGoOn()) this.#attempt?.abort();
+    if (!this.#job.mayGoOn()) {
+      this.#attempt?.abort();
+      this.#reading = undefined;
+    }
     this.#job.poll();
+  }
+
+  /** Reads the newest backup now, and replaces it if it is damaged. Waits only for a moment. */
+  async recheck(): Promise<void> {
+    const { services, later } = this.#deps;
+    const { verified } = this.#schedule();
+    if (!this.#job.mayGoOn() || !verified || verified.sizeBytes > maxRecheckedBytes) return;
+    // However often callers ask, the leader spends at most a tenth of its time on this.
+    const { endedAtMs = -Infinity, tookMs = 0 } = this.#readingOf(verified) ?? {};
+    if (services.clock.monotonicMs() - endedAtMs < 10 * tookMs) return;
+    this.#reading = undefined;
+    this.#job.wake(0);
+    let cancel = (): void => undefined;
+    await new Promise<void>((resolve) => {
+      // A round that never ends, as on a dead mount, must not collect callers without a bound.
+      if (this.#waiting.length < maxWaiting) this.#waiting.push(resolve);
+      cancel = later(recheckWaitMs, resolve);
+    });
+    cancel();
+  }
+
+  /** Whether the newest backup counts as verified, although this leader has yet to read it. */
+  get isUnread(): boolean {
+    const { verified, failure } = this.#schedule();
+    return verified !== undefined && !failure?.consecutive && !this.#readingOf(verified);
   }
 
   async close(): Promise<void> {
@@ -100,7 +153,7 @@ export class ScheduledBackups {
     try {
       await services.group.readBarrier(jobCall(this.#deps).caller);
       const waitMs = dueInMs(this.#schedule(), durationMs(settings.every), services.clock.now());
-      const isDue = waitMs <= 0 || !(await this.#isStillStored());
+      const isDue = waitMs <= 0 || !(await this.#isStillIntact());
       if (isDue) await this.#attemptBackup();
       if (this.#schedule().failure?.consecutive) this.#job.setOutcome({ error: "backup_failed" });
       return isDue ? 0 : Math.min(waitMs, maxIntervalMs);
@@ -112,21 +165,72 @@ export class ScheduledBackups {
     }
   }
 
-  /** A destination can be emptied, or become unreachable, long before the next backup is due. */
-  async #isStillStored(): Promise<boolean> {
-    const { settings, services, openStore, log } = this.#deps;
-    const { location } = this.#schedule().verified ?? {};
-    if (location === undefined || services.clock.monotonicMs() < this.#listAtMs) return true;
-    this.#listAtMs = services.clock.monotonicMs() + listEveryMs;
+  /** A backup can be deleted, damaged or out of reach long before the next one is due. */
+  async #isStillIntact(): Promise<boolean> {
+    const { services, log } = this.#deps;
+    const { verified, failure } = this.#schedule();
+    if (verified === undefined) return true;
+    const nowMs = services.clock.monotonicMs();
+    const isReadDue = nowMs - (this.#readingOf(verified)?.endedAtMs ?? -Infinity) >= dayMs;
+    // While attempts fail, the destination is tried no more often than it is listed.
+    if (nowMs < this.#listAtMs && (!isReadDue || failure?.consecutive)) return true;
+    this.#listAtMs = nowMs + listEveryMs;
     const { signal } = (this.#attempt = new AbortController());
-    const names = await openStore(settings, signal)
-      .then((store) => store.list())
-      .catch(() => undefined);
-    if (signal.aborted || names?.includes(basename(location)) === true) return true;
-    log.warn("The last verified backup cannot be found, so another is taken", {
-      address: location,
-    });
+    const address = verified.location;
+    let loss: string | undefined;
+    try {
+      loss = await this.#findLoss(verified, isReadDue ? "content" : "name", signal);
+    } catch (error) {
+      if (signal.aborted) return true;
+      this.#wasUnreachable = true;
+      // The file may be intact, so it stays verified. The next attempt reports a lasting cause.
+      const reason = messageOf(error);
+      log.warn("The last verified backup cannot be read, so another is taken", { address, reason });
+      return false;
+    }
+    if (signal.aborted) return true;
+    // Only a successful attempt ends the failure that an outage of the destination has caused.
+    const isRetryDue = this.#wasUnreachable && Boolean(failure?.consecutive);
+    this.#wasUnreachable = false;
+    if (loss === undefined) return !isRetryDue;
+    log.warn("The last verified backup is lost, so another is taken", { address, reason: loss });
+    await this.#record({ verified: undefined });
     return false;
+  }
+
+  /** Why the backup is certainly of no use, if it is. Throws if the destination fails. */
+  async #findLoss(
+    verified: VerifiedBackup,
+    depth: "name" | "content",
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const { settings, services, identity, openStore } = this.#deps;
+    const startMs = services.clock.monotonicMs();
+    const store = await openStore(settings, signal);
+    const name = basename(verified.location);
+    if (!(await store.list()).includes(name)) return "the destination no longer has it";
+    if (depth === "name") return undefined;
+    try {
+      const { header } = await checkChunks(store.read(name));
+      if (header.clusterId !== identity.clusterId || header.createdAt !== verified.createdAt) {
+        return "its file holds another backup";
+      }
+    } catch (error) {
+      if (error instanceof BackupError) return error.message;
+      throw error;
+    }
+    this.#noteReading(verified.location, startMs);
+    return undefined;
+  }
+
+  #readingOf({ location }: VerifiedBackup): Reading | undefined {
+    return this.#reading?.location === location ? this.#reading : undefined;
+  }
+
+  #noteReading(location: string, startMs: number): void {
+    const endedAtMs = this.#deps.services.clock.monotonicMs();
+    this.#reading = { location, endedAtMs, tookMs: endedAtMs - startMs };
+    this.#listAtMs = endedAtMs + listEveryMs;
   }
 
   async #attemptBackup(): Promise<void> {
@@ -141,7 +245,6 @@ export class ScheduledBackups {
         throw new StoreError(`${backup.name} is stored, but a listing does not show it`);
       }
       await this.#recordSuccess(store.locationOf(backup.name), backup);
-      this.#listAtMs = services.clock.monotonicMs() + listEveryMs;
       step = `The backup is verified, but older ones cannot be removed from ${settings.to}`;
       await this.#prune(store, backup.name, () => settings.keep);
       await this.#clearFailure();
@@ -212,6 +315,7 @@ export class ScheduledBackups {
     const { sizeBytes, sha256, header } = backup;
     const verified = { location, createdAt: header.createdAt, sizeBytes };
     await this.#record({ pendingName: undefined, verified });
+    this.#noteReading(location, this.#deps.services.clock.monotonicMs());
     this.#deps.services.trail.record("StoreBackup", { location, sizeBytes, sha256 });
     this.#deps.log.notice("A scheduled backup is stored and verified", { address: location });
   }

@@ -1,4 +1,12 @@
-import { rmSync, fstatSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import {
+  rmSync,
+  fstatSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { open, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { Readable } from "node:stream";
@@ -35,6 +43,7 @@ describe("scheduled backups", () => {
   let first: ServiceNode;
   let fatal: unknown[];
   let keep: number;
+  let every: string;
   /** Replaces methods of the real store. */
   let faults: (store: BackupStore) => Partial<BackupStore>;
 
@@ -47,6 +56,7 @@ describe("scheduled backups", () => {
     fatal = [];
     faults = () => ({});
     keep = 2;
+    every = "1h";
   });
 
   afterEach(async () => {
@@ -54,7 +64,7 @@ describe("scheduled backups", () => {
     assert.deepEqual(fatal, []);
   });
 
-  const settings = () => ({ to: folder.path, every: "1h", keep });
+  const settings = () => ({ to: folder.path, every, keep });
   const files = () => readdirSync(folder.path).sort();
   const sequences = () => files().map((name) => Number(/_(\d+)\.hfb/.exec(name)?.[1]));
   const statusDeps = (identity = backupIdentity) => ({
@@ -232,6 +242,77 @@ describe("scheduled backups", () => {
     await round(600_000);
 
     assert.deepEqual([sequences(), status()?.failing], [[2], false]);
+  });
+
+  describe("whose newest file is damaged later", () => {
+    const day = 24 * hour;
+
+    async function damagedAfterBackup() {
+      every = "168h";
+      // Intervals are counted from the epoch, and the test must stay within one.
+      first.clock.advance(7 * day - (first.clock.now() % (7 * day)));
+      const running = scheduleOn(first);
+      await running.round();
+      truncateSync(join(folder.path, files()[0] ?? ""), 100);
+      return running;
+    }
+
+    it("are read again after a day and no sooner, and then replaced", async () => {
+      const { round } = await damagedAfterBackup();
+
+      await round(day - hour);
+      assert.deepEqual(sequences(), [1]);
+
+      await round(hour);
+      assert.deepEqual(sequences(), [1, 2]);
+    });
+
+    it("are read by a new leader, which does not vouch for them before that", async () => {
+      await damagedAfterBackup();
+      const { schedule, round } = scheduleOn(first);
+      assert.equal(schedule.isUnread, true);
+
+      await round();
+
+      assert.deepEqual(sequences(), [1, 2]);
+      assert.equal(schedule.isUnread, false);
+    });
+
+    it("are read when doctor asks", async () => {
+      const { schedule, round } = await damagedAfterBackup();
+
+      const rechecked = schedule.recheck();
+      await round();
+      await rechecked;
+
+      assert.deepEqual(sequences(), [1, 2]);
+    });
+
+    it("no longer count as verified if they cannot be replaced", async () => {
+      const { round } = await damagedAfterBackup();
+      faults = () => ({ write: () => Promise.reject(new Error("read-only")) });
+
+      await round(day);
+
+      assert.equal(status()?.lastVerifiedAt, undefined);
+      assert.equal(status()?.failing, true);
+    });
+  });
+
+  it("stay verified while their destination is out of reach, and recover soon after", async () => {
+    const { round } = scheduleOn(first);
+    await round();
+    const verifiedAt = status()?.lastVerifiedAt;
+    const refuse = () => Promise.reject(new Error("no route"));
+    faults = () => ({ list: refuse, write: refuse });
+
+    await round(600_000);
+    assert.equal(status()?.failing, true);
+    assert.equal(status()?.lastVerifiedAt, verifiedAt);
+
+    faults = () => ({});
+    await round(600_000);
+    assert.equal(status()?.failing, false);
   });
 
   describe("in a destination that is full", () => {
