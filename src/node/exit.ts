@@ -23,7 +23,7 @@ const exitCodes = {
   software: 70,
   /** The disk failed: recovery decides at the next start. */
   storage: 74,
-  /** A port is taken or the region is unreachable: a later start may succeed. */
+  /** A port is taken, a file is not there yet or the region is unreachable: try again. */
   temporary: 75,
   /** The node was removed from its region, or its cluster was abandoned for a recovered one. */
   removed: 77,
@@ -34,7 +34,9 @@ const exitCodes = {
 /** The system error codes of a failing or full disk, whichever component receives them. */
 const diskTroubles: ReadonlySet<unknown> = new Set(["EIO", "ENOSPC", "EDQUOT"]);
 
-export function exitCodeFor(error: unknown): number {
+export type NodeHistory = "new" | "initialized";
+
+export function exitCodeFor(error: unknown, history: NodeHistory = "new"): number {
   if (error instanceof CorruptionError) return exitCodes.corrupt;
   if (isOfDisk(error)) return exitCodes.storage;
   if (error instanceof TemporaryFailure) return exitCodes.temporary;
@@ -46,7 +48,19 @@ export function exitCodeFor(error: unknown): number {
     error instanceof IdentityMismatchError ||
     error instanceof UnsupportedDataError ||
     error instanceof UnsealKeyFileError;
-  return isConfiguration ? exitCodes.configuration : exitCodes.software;
+  if (!isConfiguration) return exitCodes.software;
+  return history === "initialized" && isOfSystemCall(error)
+    ? exitCodes.temporary
+    : exitCodes.configuration;
+}
+
+/**
+ * A path that a new node cannot open is probably mistyped. An initialized node has opened its paths
+ * before, so the cause is more likely a device that is not mounted yet, or a file that another
+ * service has yet to write. A file that can be read and has the wrong content needs an operator.
+ */
+function isOfSystemCall(error: unknown): boolean {
+  return error instanceof Error && ("syscall" in error || isOfSystemCall(error.cause));
 }
 
 /** Also covers a full disk at startup: a restart may find free space, with no operator action. */

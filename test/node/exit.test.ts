@@ -20,6 +20,15 @@ describe("the exit code of a node", () => {
     }
   });
 
+  it("has an initialized node started again when it cannot open a path", () => {
+    const cause = Object.assign(systemError("ENOENT"), { syscall: "open" });
+    const unreadable = new ConfigurationError("The key file cannot be read", { cause });
+
+    assert.equal(exitCodeFor(unreadable, "initialized"), 75);
+    assert.equal(exitCodeFor(unreadable, "new"), 78);
+    assert.equal(exitCodeFor(new ConfigurationError("An unknown key"), "initialized"), 78);
+  });
+
   it("has a person come for what no other try can mend", () => {
     const denied = systemError("EACCES");
 

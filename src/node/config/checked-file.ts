@@ -49,7 +49,9 @@ export function readOwnersText(path: string): string {
 }
 
 function unreadable(path: string, error: unknown): ConfigurationError {
-  return new ConfigurationError(`${path} cannot be read (${readFailure(error)}).`);
+  return new ConfigurationError(`${path} cannot be read (${readFailure(error)}).`, {
+    cause: error,
+  });
 }
 
 export function parseFile<Schema extends z.ZodType>(
