@@ -187,14 +187,14 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "A certificate of {{ $labels.member }} has expired."
+          summary: "A certificate of {{ $labels.member }} has expired, or its files cannot be used."
           runbook: "Replace its files; no restart is needed."
       - alert: HoldfastVersionsDiffer
         expr: holdfast_health_findings{check="versions"} > 0
         for: 1d
         labels: { severity: warning }
         annotations:
-          summary: "The members run different releases."
+          summary: "The members run different releases, or `maxFeatureLevel` holds the region."
           runbook: "Finish the upgrade."
       - alert: HoldfastBackupFailing
         expr: holdfast_health_findings{check="backups",status="error"} > 0
@@ -210,6 +210,13 @@ groups:
         annotations:
           summary: "A recovered cluster is on hold, so it runs no rotations, backups or webhooks."
           runbook: "Make sure that the original cluster is stopped, then run `holdfast cluster resume`."
+      - alert: HoldfastWouldNotStart
+        expr: holdfast_health_findings{check="restart"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.member }} would not start again."
+          runbook: "Correct what `holdfast doctor` names, before the node is restarted."
       - alert: HoldfastWouldStaySealed
         expr: holdfast_health_findings{check="unsealing"} > 0
         for: 15m

@@ -6,9 +6,9 @@ import type { ServiceDeps } from "../core/services/deps.ts";
 import { type NodeParts, type Feature, extensionsOf } from "../core/feature/feature.ts";
 import type { Configuration } from "./config/config.ts";
 import type { NodeHost, AssembledNode, NodeContext } from "./node-context.ts";
-import { checkKeyFiles, openKeyringService } from "./open-keyring-service.ts";
+import { openKeyringService } from "./open-keyring-service.ts";
 import { followedAdministrator } from "./administrator.ts";
-import { nodeCertificates, requirePeerIdentity } from "./certificates/live-certificates.ts";
+import { nodeCertificates } from "./certificates/live-certificates.ts";
 import { NodeMetrics } from "../core/observability/node-metrics.ts";
 import { startRaft, type RaftServices } from "./start-raft.ts";
 import { openNodeAudit } from "./node-audit.ts";
@@ -27,6 +27,7 @@ import { consoleSettingsOf } from "./console-settings.ts";
 import { encodeSettings } from "./config/region-settings.ts";
 import { requireLiveJoinToken } from "../core/services/cluster/join-tokens.ts";
 import { makeRoomToStart } from "./audit-retention.ts";
+import { requireStartable } from "./start-check.ts";
 import { RecoveryToken } from "./recovery-token.ts";
 
 export interface RunningNode {
@@ -42,7 +43,7 @@ const backgroundGraceMs = 1_500;
 
 /**
  * Starts a node. Throws `ConfigurationError`, `UnsealKeyFileError`, `CorruptionError`,
- * `IdentityMismatchError`, or a system error if an address is in use.
+ * `IdentityMismatchError`, or `TemporaryFailure` if an address is in use.
  */
 export async function startNode(
   configuration: Configuration,
@@ -50,10 +51,9 @@ export async function startNode(
   list: readonly Feature<AssembledNode>[] = allFeatures,
 ): Promise<RunningNode> {
   const { log } = host;
-  checkKeyFiles(configuration);
+  await requireStartable(configuration, { now: host.clock.now(), env: host.env });
   const administrator = followedAdministrator(configuration, log);
   const certificates = nodeCertificates(configuration, host);
-  requirePeerIdentity(configuration, certificates.peer);
   const metrics = new NodeMetrics();
   const context: NodeContext = { ...host, configuration, certificates, metrics, jobs: [] };
   const progress = new Progress();
@@ -62,7 +62,11 @@ export async function startNode(
   // Opened after Raft, because the lock on the data directory also protects the audit trail.
   const audit = await openNodeAudit({ ...context, raft, entropy: systemEntropy });
   const recoveryToken = new RecoveryToken({ ...context, view: raft.view, trail: audit });
-  const { keys, close: closeKeys } = await openKeyringService({
+  const {
+    keys,
+    nextStart,
+    close: closeKeys,
+  } = await openKeyringService({
     ...context,
     recoveryToken,
     group: raft,
@@ -73,7 +77,7 @@ export async function startNode(
   });
 
   const features = new RunningFeatures();
-  const node = assemble({ ...context, raft, keys, audit, features }, extensionsOf(list));
+  const node = assemble({ ...context, raft, keys, nextStart, audit, features }, extensionsOf(list));
   features.start(list, node);
   attach(servicesForRaft(node, features));
   const stopSampling = addNodeMetrics(metrics, {

@@ -39,10 +39,11 @@ const feature = defineFeature({
         firstStartFile === undefined ? undefined : () => loadBootstrapFile(firstStartFile),
     });
     const retention = audit.files && startRetentionJob(node, audit.files);
-    const keyTest = new BackgroundJob(node, {
+    const startTest = new BackgroundJob(node, {
+      // The name is a metric label, so it stays although the job tries all of a start.
       name: "unseal-key-test",
       conditions: { services, runsOn: "every node", needsKeys: true },
-      round: () => node.keys.restartProblem("daily").then(() => maxIntervalMs),
+      round: () => node.nextStart.report("daily").then(() => maxIntervalMs),
     });
     return {
       handlers: { ...coreHandlers, ...nodeHandlers, ...health.handlers },
@@ -53,7 +54,7 @@ const feature = defineFeature({
           : (queries.serve(request) ??
             health.serve(request) ??
             serveDecision(services.access.decisions, request)),
-      close: () => Promise.all([jobs.close(), retention?.close(), keyTest.close()]),
+      close: () => Promise.all([jobs.close(), retention?.close(), startTest.close()]),
     };
   },
 });

@@ -10,6 +10,7 @@ import { NodeMetrics } from "../core/observability/node-metrics.ts";
 import { BackgroundJob } from "../core/services/background-job.ts";
 import type { NodeParts } from "../core/feature/feature.ts";
 import { KeyringService } from "../core/services/unsealing/keyring-service.ts";
+import type { NextStart } from "./next-start.ts";
 import type { NodeAudit } from "./node-audit.ts";
 import type { ConsoleSettings } from "../features/sign-in/api.ts";
 
@@ -21,6 +22,8 @@ export interface NodeHost {
   readonly later: Later;
   /** Called once if the running node must stop. */
   readonly onFatal: (error: unknown) => void;
+  /** The environment of the process, which must agree with the configuration. */
+  readonly env?: NodeJS.ProcessEnv | undefined;
   /** The `--tls-ca` of `holdfast server`: the CA of a server certificate of the operator's own. */
   readonly serverCaFile?: string | undefined;
   /** Set by `holdfast server auto`. Returns undefined for a call that is not its own. */
@@ -41,6 +44,7 @@ export interface NodeContext extends NodeHost {
 /** The running core, which each feature is given. */
 export interface AssembledNode extends NodeContext, Omit<NodeParts, keyof NodeContext> {
   readonly keys: KeyringService;
+  readonly nextStart: NextStart;
   readonly audit: NodeAudit;
   readonly consoleSettings: ConsoleSettings;
   readonly regionSettings: string;

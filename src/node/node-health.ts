@@ -1,5 +1,5 @@
 // Connects the health checks to a running node.
-import type { NodeSettings } from "../contract/health/finding.ts";
+import type { Freshness, NodeReport, NodeSettings } from "../contract/health/finding.ts";
 import { coversName } from "../core/crypto/certificate-text.ts";
 import { RegionHealth } from "../core/health/region-health.ts";
 import { ownCertificate } from "./certificates/certificate-check.ts";
@@ -9,20 +9,30 @@ import { statusOf, type OpenedNode } from "./node-status.ts";
 export function nodeHealth(node: OpenedNode): RegionHealth {
   return new RegionHealth({
     status: () => statusOf(node),
-    report: async (freshness) => ({
-      ...settingsOf(node),
-      consoleUrl: node.configuration.console.enabled ? consoleUrlOf(node.configuration) : "",
-      unsealing: await node.keys.restartProblem(freshness),
-      testsKeyProgram: true,
-      certificates: node.certificates.chains(),
-      serverCaProblem: node.certificates.serverCaProblem(),
-      foreignAuditBytes: node.audit.files?.retention.foreignBytes,
-      auditedSince: node.audit.files ? node.audit.files.retention.coveredSince : "off",
-      isAuditWritable: node.audit.health()?.isWritable ?? true,
-      auditFileLostAt: node.audit.health()?.lostFileAt,
-      ...node.features.fields("report"),
-    }),
+    report: (freshness) => reportOf(node, freshness),
   });
+}
+
+async function reportOf(node: OpenedNode, freshness: Freshness): Promise<NodeReport> {
+  const rechecks = freshness === "fresh" ? node.features.all("recheck") : [];
+  const [nextStart] = await Promise.all([
+    node.nextStart.report(freshness),
+    ...rechecks.map((recheck) => recheck()),
+  ]);
+  return {
+    ...settingsOf(node),
+    consoleUrl: node.configuration.console.enabled ? consoleUrlOf(node.configuration) : "",
+    nextStart,
+    unsealing: nextStart.unsealing[0],
+    testsKeyProgram: true,
+    certificates: node.certificates.chains(),
+    serverCaProblem: node.certificates.serverCaProblem(),
+    foreignAuditBytes: node.audit.files?.retention.foreignBytes,
+    auditedSince: node.audit.files ? node.audit.files.retention.coveredSince : "off",
+    isAuditWritable: node.audit.health()?.isWritable ?? true,
+    auditFileLostAt: node.audit.health()?.lostFileAt,
+    ...node.features.fields("report"),
+  };
 }
 
 function settingsOf({ configuration, certificates }: OpenedNode): NodeSettings {

@@ -6,12 +6,14 @@ import type { Member } from "../core/consensus/membership/region-membership.ts";
 import type { PeerReport } from "../core/consensus/peers/peer-codec.ts";
 import type { RaftNode } from "../core/consensus/runtime/raft-node.ts";
 import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
+import { ownFeatureLevel } from "../core/machine/feature-level.ts";
 import { memberView } from "../core/services/cluster/change-members.ts";
 import type { ServiceDeps } from "../core/services/deps.ts";
 import { holdOf } from "../core/services/cluster/resume-cluster.ts";
 import { digestBytes } from "../core/storage/codecs/state-digest.ts";
 import { earliestExpiry, type NodeCertificates } from "./certificates/live-certificates.ts";
 import type { Configuration } from "./config/config.ts";
+import type { NextStart } from "./next-start.ts";
 import type { NodeAudit } from "./node-audit.ts";
 import type { NodeHealth } from "../core/transport/https/monitoring.ts";
 import { BackgroundJob } from "../core/services/background-job.ts";
@@ -25,6 +27,7 @@ export interface OpenedNode {
   readonly jobs: readonly BackgroundJob[];
   readonly raft: RaftNode;
   readonly keys: KeyringService;
+  readonly nextStart: NextStart;
   readonly audit: NodeAudit;
   readonly features: RunningFeatures;
 }
@@ -77,7 +80,8 @@ export function statusOf(deps: OpenedNode): StatusResponse {
   const { nodeId, region, role, term: inTerm, leader, locked, applied } = healthOf(deps);
   const { clusterId, members } = deps.raft.membership.members();
   const hold = holdOf(deps.raft.view);
-  const storedTimeAheadMs = deps.raft.stateTime() - deps.raft.regionClock.now();
+  const time = deps.raft.regionClock.now();
+  const storedTimeAheadMs = deps.raft.stateTime() - time;
   return {
     nodeId,
     region,
@@ -90,6 +94,8 @@ export function statusOf(deps: OpenedNode): StatusResponse {
     clusterId,
     members: membersOf(deps, members),
     certificateExpiresAt: epochMs(earliestExpiry(deps.certificates)),
+    time,
+    releaseFeatureLevel: ownFeatureLevel,
     jobs: deps.jobs.map(({ status }) => status),
     ...deps.features.fields("status"),
     ...(hold && { hold }),

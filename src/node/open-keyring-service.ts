@@ -1,30 +1,21 @@
 // Builds the node's keyring service from its configuration: the sources of the unseal key, and the
 // socket on which the operator can supply one.
 import { dirname } from "node:path";
-import type { Clock, Later } from "../base/clock.ts";
+import type { Later } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { revokeGroupAccess } from "../base/private-file.ts";
 import { nodeSocketOf, type NodeOrder } from "../contract/local/node-order.ts";
 import type { RaftGroup } from "../core/consensus/raft-group.ts";
-import { loadUnsealKeyFile } from "../core/crypto/unseal-key-file.ts";
-import type { Log } from "../core/observability/log.ts";
 import { KeyringService } from "../core/services/unsealing/keyring-service.ts";
-import {
-  commandSource,
-  keyFileSource,
-  type UnsealKeySource,
-} from "../core/services/unsealing/unseal-key-sources.ts";
 import { OperatorService } from "../core/services/unsealing/operator-service.ts";
-import type { Configuration } from "./config/config.ts";
+import { NextStart, type NextStartDeps } from "./next-start.ts";
+import { sourcesOf } from "./unseal-sources.ts";
 import { listenForOperator } from "../core/transport/operator-socket.ts";
 import type { RecoveryToken } from "./recovery-token.ts";
 
-export interface KeyringServiceSetting {
-  readonly configuration: Configuration;
+export interface KeyringServiceSetting extends Omit<NextStartDeps, "keys"> {
   readonly group: RaftGroup;
   readonly recoveryToken: RecoveryToken;
-  readonly log: Log;
-  readonly clock: Clock;
   readonly later: Later;
   readonly onFatal: (error: unknown) => void;
   /** Called after an operator command, which may have sealed or unsealed the node. */
@@ -33,14 +24,8 @@ export interface KeyringServiceSetting {
 
 export interface OpenedKeyringService {
   readonly keys: KeyringService;
+  readonly nextStart: NextStart;
   readonly close: () => Promise<void>;
-}
-
-/** Throws `UnsealKeyFileError` for an unusable key file: at startup, an operator will notice. */
-export function checkKeyFiles({ unseal }: Configuration): void {
-  for (const source of unseal) {
-    if (source.kind === "key_file") loadUnsealKeyFile(source.file)[Symbol.dispose]();
-  }
 }
 
 /** Throws `ConfigurationError` if the operator socket cannot be opened. */
@@ -69,7 +54,9 @@ export async function openKeyringService(
     },
     onFatal,
   });
-  const operator = new OperatorService({ ...shared, keys, nodeId });
+  const nextStart = new NextStart({ ...deps, keys });
+  const restartProblem = () => nextStart.firstProblem();
+  const operator = new OperatorService({ ...shared, keys, nodeId, restartProblem });
   // The default directory is the node's own. One that the configuration names may be shared.
   if (operatorSocket === undefined) revokeGroupAccess(dirname(nodeSocketOf(dataDir)));
   const socket = await listenForOperator({
@@ -90,19 +77,11 @@ export async function openKeyringService(
   });
   return {
     keys,
+    nextStart,
     close: async () => {
       await socket.close();
       operator[Symbol.dispose]();
       keys[Symbol.dispose]();
     },
   };
-}
-
-function sourcesOf({ unseal, clusterId, region }: Configuration): readonly UnsealKeySource[] {
-  const home = { clusterId, region };
-  return unseal.flatMap((source) => {
-    if (source.kind === "by_hand") return [];
-    if (source.kind === "key_file") return [keyFileSource(source.file)];
-    return [commandSource(source, { home, entropy: systemEntropy })];
-  });
 }

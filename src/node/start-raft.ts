@@ -55,6 +55,19 @@ export async function foundOrJoin(deps: StartDeps): Promise<Beginning> {
   if (holdsData(dataDir)) {
     return { founders, peers: lastSeen.map(({ id, peer }) => ({ id, address: peer })) };
   }
+  requireBeginning(configuration, clock.now());
+  if (start?.kind !== "join") {
+    log.notice("Bootstrapping a new region");
+    return { founders, peers: [] };
+  }
+  log.notice("Joining the region");
+  return { founders, peers: await join(deps, start) };
+}
+
+/** Throws `ConfigurationError` if the node has no data, and may neither bootstrap nor join. */
+export function requireBeginning(configuration: Configuration, now: number): void {
+  const { start, dataDir } = configuration;
+  if (holdsData(dataDir)) return;
   if (start === undefined) {
     throw new ConfigurationError(
       `The data directory ${dataDir} is empty, and the configuration does not say how to start. ` +
@@ -62,13 +75,7 @@ export async function foundOrJoin(deps: StartDeps): Promise<Beginning> {
         'a new region, set "start": {"kind": "found", "until": "..."}',
     );
   }
-  if (start.kind === "found") {
-    requireTimely(configuration, start.until, clock.now());
-    log.notice("Bootstrapping a new region");
-    return { founders, peers: [] };
-  }
-  log.notice("Joining the region");
-  return { founders, peers: await join(deps, start) };
+  if (start.kind === "found") requireTimely(configuration, start.until, now);
 }
 
 /** The deadline keeps a node that lost its data from bootstrapping an existing region again. */

@@ -51,7 +51,7 @@ describe("the commands on a region's members", () => {
     const recoveredAt = "2026-01-31T12:00:00.000Z";
     markAbandoned(configuration.dataDir, { clusterId: "b", address: "127.0.0.1:1", recoveredAt });
 
-    const { findings } = await checkNode(file, configuration, systemClock.now());
+    const { findings } = await checkNode(configuration, systemClock.now());
 
     const finding = findings.find(({ check }) => check === "configuration");
     assert.equal(finding?.status, "error");

@@ -52,6 +52,7 @@ describe("loadConfiguration", () => {
 
     assert.deepEqual(configuration, {
       ...good,
+      file,
       dataDir: join(folder, "data"),
       rootKeyFile: join(folder, "root.key"),
       unseal: [{ kind: "key_file", file: join(folder, "root.key") }],

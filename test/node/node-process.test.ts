@@ -1,7 +1,7 @@
 // The process of a node, as a supervisor starts it: what it refuses to be told, and its signals.
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { after, before, describe, it } from "mocha";
@@ -9,7 +9,7 @@ import assert from "node:assert/strict";
 import { ConfigurationError } from "../../src/base/configuration-error.ts";
 import { administratorOf, mintCredentials } from "../../cluster/local/credentials.ts";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
-import { requireKnownAuthorities, requireSafeSettings } from "../../src/node/launch/preflight.ts";
+import { requireKnownAuthorities, requireSafeSettings } from "../../src/node/preflight.ts";
 import { writeConfiguration } from "../conformance/one-node-region.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
@@ -123,6 +123,23 @@ describe("the process of a node", () => {
     const child = start({ NODE_TLS_REJECT_UNAUTHORIZED: "0" });
     const [exitCode] = (await once(child, "exit")) as [number];
     assert.equal(exitCode, 78);
+  });
+
+  it("ends with 78 for a missing file until it has data, and then with 75", async () => {
+    const key = join(folder.path, "root.key");
+    const exitCodeWithoutKey = async (): Promise<unknown> => {
+      renameSync(key, `${key}.unmounted`);
+      const [exitCode] = (await once(start(), "exit")) as [number];
+      renameSync(`${key}.unmounted`, key);
+      return exitCode;
+    };
+    assert.equal(await exitCodeWithoutKey(), 78);
+    const child = start();
+    await said(child, "The node is listening");
+    child.kill();
+    await once(child, "exit");
+
+    assert.equal(await exitCodeWithoutKey(), 75);
   });
 
   it("never runs with an inspector, however early SIGUSR1 comes", async () => {

@@ -21,12 +21,13 @@ import { connect } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
 
 const deadlineMs = 3_000;
-/** How long the leader may wait for the members to run their key programs. */
+/** How long the leader may wait for key programs to run, and for the newest backup to be read. */
 const keyProgramsMs = 5_000;
 
 /** Throws `HoldfastError` when no configured endpoint gives a status. */
 export async function surveyRegion(options: ClientOptions): Promise<RegionSurvey> {
   const first = await statusAt(options, options.endpoints);
+  const receivedAt = Date.now();
   const members = first.members.map(async (member): Promise<MemberSurvey> => {
     const failed = (failure: string): MemberSurvey => ({ member, status: undefined, failure });
     if (member.nodeId === first.nodeId) return { member, status: first, failure: undefined };
@@ -40,7 +41,7 @@ export async function surveyRegion(options: ClientOptions): Promise<RegionSurvey
       return failed(error.message);
     }
   });
-  return { first, members: await Promise.all(members) };
+  return { first, members: await Promise.all(members), receivedAt };
 }
 
 async function statusAt(
@@ -120,11 +121,12 @@ async function leaderFindings(
 }
 
 export function findingsJson(findings: readonly Finding[]): readonly object[] {
-  return findings.map(({ check, status, message, remedy }) => ({
+  return findings.map(({ check, status, message, remedy, repeats }) => ({
     Check: check,
     Status: status,
     Message: message,
     Remedy: remedy,
+    Repeats: repeats,
   }));
 }
 

@@ -9,6 +9,7 @@ import {
   errorOf,
   findingsOf,
   isProblem,
+  withoutRepeats,
   type Finding,
   type NodeDiagnosis,
 } from "../../contract/health/finding.ts";
@@ -66,7 +67,8 @@ export const commands = [
       const verdict = verdictOf(findings);
       const Healthy = failed.length + verdict.gaps.length === 0;
       const json = { Healthy, Findings: findingsJson(findings) };
-      const output = { json, text: findingLines(findings) + countsOf(findings), verdict };
+      const shown = withoutRepeats(findings);
+      const output = { json, text: findingLines(shown) + countsOf(shown), verdict };
       const isUnreachable = failed.length === 1 && failed[0]?.check === "connection";
       return {
         ...output,
@@ -94,13 +96,32 @@ async function diagnoseNode(file: string, self: Command): Promise<Finding[]> {
   const { findings, node } = JSON.parse(output) as NodeDiagnosis;
   if (node === undefined) return [...findings];
   if (!node.isRunning) return [...findings, stopped];
-  const running = [...findings, ...(await checkRunningNode(file))];
+  const running = append(findings, await checkRunningNode(file), node.nodeId);
   try {
-    return [...running, ...(await diagnoseRegion(accessBeside(file, self), node.clusterId))];
+    return append(
+      running,
+      await diagnoseRegion(accessBeside(file, self), node.clusterId),
+      node.nodeId,
+    );
   } catch (error) {
     if (!isSettingsError(error)) throw error;
     return [...running, skipped(error.message)];
   }
+}
+
+/**
+ * Marks the later findings about this node that repeat an earlier one. This command, the node and
+ * the leader all report the same trial of the node's start, and the latter two only put their own
+ * words before each problem, such as the member's name.
+ */
+function append(earlier: readonly Finding[], later: readonly Finding[], nodeId: string): Finding[] {
+  const marked = later.map((finding) => {
+    if ((finding.member ?? nodeId) !== nodeId) return finding;
+    if (finding.check === "seal" && isProblem(finding)) return { ...finding, repeats: "node" };
+    const first = earlier.find((each) => isProblem(each) && finding.message.endsWith(each.message));
+    return first === undefined ? finding : { ...finding, repeats: first.check };
+  });
+  return [...earlier, ...marked];
 }
 
 /** The files of a stopped node are all that was to be checked. */
@@ -184,7 +205,7 @@ function countsOf(findings: readonly Finding[]): string {
     return `${length} ${status}${length === 1 ? "" : "s"}`;
   };
   const scope = findings.includes(stopped)
-    ? " The node is stopped, so only its files were checked."
+    ? " The node is stopped, so only its files were checked, and not its data or whether its key unseals it."
     : "";
   return `\n${count("error")}, ${count("warning")}.${scope}`;
 }

@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import { Option, type Command } from "commander";
 import { HiddenPrompt } from "../../base/hidden-prompt.ts";
 import { linesIn } from "../../base/text-file.ts";
-import { isProblem } from "../../contract/health/finding.ts";
+import { isProblem, withoutRepeats } from "../../contract/health/finding.ts";
 import { surveyFrom } from "../../contract/health/status-checks.ts";
 import type { KeyProof, NextSeal, SealKind, SealState } from "../../contract/local/node-order.ts";
 import { command, wholeNumber, type CliCommand } from "../core/command.ts";
@@ -138,7 +138,7 @@ async function regionStatus(self: Command): Promise<Output> {
   const options = clientOptionsOf(self);
   using client = await connect(options);
   const status = await client.clusterStatus();
-  const findings = await checkRegion(options, surveyFrom(status));
+  const findings = await checkRegion(options, surveyFrom(status, Date.now()));
   const state = ["NodeId", "Standing", "Reachable", "Sealed", "Version", "FeatureLevel"];
   const output = reply("StatusResponse", status, {
     columns: ["Members", ...state, "PeerAddress", "GrpcAddress", "HttpsAddress", "ClockSkewMs"],
@@ -148,7 +148,8 @@ async function regionStatus(self: Command): Promise<Output> {
   await print(output, self);
   const skipped = new Set(relevant.filter((each) => !isProblem(each)).map(({ check }) => check));
   const note = `Not checked: ${[...skipped].join(", ")}. ${quotedCommand("doctor")} says why.`;
-  const text = findingLines(relevant.filter(isProblem)) + (skipped.size > 0 ? note : "");
+  const text =
+    findingLines(withoutRepeats(relevant).filter(isProblem)) + (skipped.size > 0 ? note : "");
   // Scripts split the lines of the text format.
   await print({ text }, self, formatOf(self) === "text" ? "stderr" : "stdout");
   return { text: "" };

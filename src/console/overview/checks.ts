@@ -1,7 +1,12 @@
 // The overview's checks and metrics. A check that could not run never counts as passed.
 import type { UseQueryResult } from "@tanstack/react-query";
 import { regionChecks } from "../../contract/health/checks.ts";
-import { notChecked, type Finding, type Problem } from "../../contract/health/finding.ts";
+import {
+  notChecked,
+  withoutRepeats,
+  type Finding,
+  type Problem,
+} from "../../contract/health/finding.ts";
 import { healthObstacle, regionFindings, surveyFrom } from "../../contract/health/status-checks.ts";
 import type {
   CheckHealthResponse,
@@ -41,7 +46,8 @@ function checksFrom(
   if (status.data === undefined || served === undefined) {
     return [{ area: "Cluster", status: "loading", message: "Checking" }];
   }
-  return regionFindings(surveyFrom(status.data), served, Date.now()).map((finding) => ({
+  const survey = surveyFrom(status.data, status.dataUpdatedAt);
+  return withoutRepeats(regionFindings(survey, served, Date.now())).map((finding) => ({
     ...finding,
     area: regionChecks.get(finding.check)?.title ?? finding.check,
     path: pathOf(finding),

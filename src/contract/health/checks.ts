@@ -40,13 +40,18 @@ export interface Alert {
 
 /** Run by `doctor --data-dir` on a node's machine. They need no credential and no running node. */
 const node = {
-  configuration: { finds: "An invalid key, or a file that cannot be read" },
+  configuration: {
+    finds:
+      "An invalid key, a file that cannot be read, or a data directory that is lost or marked as unusable",
+  },
   certificates: { finds: "A wrong key, usage, name or issuer; expiry of a certificate or its CA" },
   "file-modes": { finds: "Keys, credentials or data that other users can access" },
   "key-program": { finds: "A key program that fails to wrap and unwrap a test key" },
   disk: { finds: "A data or audit directory that is unwritable or nearly full" },
   ports: { finds: "A port in use or a foreign address, while the node is stopped" },
-  node: { finds: "A running node that is sealed, knows no leader, or would not unseal again" },
+  node: {
+    finds: "A running node that is sealed, knows no leader, or would not serve after a restart",
+  },
 } as const satisfies Readonly<Record<string, Check>>;
 
 /** Run by `doctor` with its own connection to the region. */
@@ -100,7 +105,8 @@ const status = {
   },
   clocks: {
     title: "Clocks",
-    finds: "A member's clock over 10 s off; stored time that is ahead of the clocks",
+    finds:
+      "A member's clock over 10 s off; clocks that differ from the caller's by over a minute; stored time that is ahead of the clocks",
     alert: {
       name: "HoldfastClockSkew",
       severity: "warning",
@@ -124,31 +130,32 @@ const status = {
   },
   certificates: {
     title: "Certificates",
-    finds: "A certificate in use that has expired, or expires within 14 days",
+    finds:
+      "A certificate in use that has expired, or expires within 14 days; certificate files that the next start could not use",
     stopsApplications: true,
     alert: {
       name: "HoldfastCertificateExpired",
       severity: "critical",
       after: "1m",
       on: "error",
-      summary: "A certificate of MEMBER has expired.",
+      summary: "A certificate of MEMBER has expired, or its files cannot be used.",
       runbook: "Replace its files; no restart is needed.",
     },
   },
   versions: {
     title: "Versions",
-    finds: "An unfinished upgrade",
+    finds: "An unfinished upgrade: different releases, or a feature level that is held",
     alert: {
       name: "HoldfastVersionsDiffer",
       severity: "warning",
       after: "1d",
-      summary: "The members run different releases.",
+      summary: "The members run different releases, or `maxFeatureLevel` holds the region.",
       runbook: "Finish the upgrade.",
     },
   },
   backups: {
     title: "Backups",
-    finds: "No schedule, a failure, or no verified backup for two intervals",
+    finds: "No schedule, a failure, or no backup for two intervals that still reads back",
     alert: {
       name: "HoldfastBackupFailing",
       severity: "warning",
@@ -173,6 +180,18 @@ const status = {
 
 /** Run only by the leader. */
 const leader = {
+  restart: {
+    title: "Restart",
+    finds: "A member that would not start again with its configuration and files as they are now",
+    stopsApplications: true,
+    alert: {
+      name: "HoldfastWouldNotStart",
+      severity: "warning",
+      after: "15m",
+      summary: "MEMBER would not start again.",
+      runbook: `Correct what \`${commandLine("doctor")}\` names, before the node is restarted.`,
+    },
+  },
   unsealing: {
     title: "Unsealing",
     finds: "A member whose configured key or key program would not unseal it after a restart",
@@ -373,7 +392,7 @@ const leader = {
   },
   standby: {
     title: "Standby",
-    finds: "The warnings of a linked region's readiness",
+    finds: "The warnings of a linked region's readiness that no other check reports",
     needs: "CheckReadiness",
     alert: {
       name: "HoldfastStandbyIncomplete",

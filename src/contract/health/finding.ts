@@ -16,6 +16,10 @@ export interface Problem {
   readonly isRestricted?: boolean | undefined;
   /** A warning that only says what was not checked. It raises no alert. */
   readonly isUnchecked?: true | undefined;
+  /** Another check that reports the same cause. See `withoutRepeats`. */
+  readonly repeats?: string | undefined;
+  /** It only counts this region's own errors, so the leader sets `repeats` to one of those. */
+  readonly countsErrors?: true | undefined;
 }
 
 export interface Finding extends Problem {
@@ -30,7 +34,11 @@ export type Verdict = readonly [problems: readonly (Problem | undefined)[], allI
 export interface NodeDiagnosis {
   readonly findings: readonly Finding[];
   /** Absent when the configuration cannot be loaded. */
-  readonly node?: { readonly clusterId: string; readonly isRunning: boolean };
+  readonly node?: {
+    readonly clusterId: string;
+    readonly nodeId: string;
+    readonly isRunning: boolean;
+  };
 }
 
 /** What applications rely on in a node's configuration. */
@@ -46,11 +54,19 @@ export interface NodeSettings {
   readonly hasBackups: boolean;
 }
 
+/** `fresh`: an operator asks, as with `doctor`. `daily`: the result of the last day will do. */
+export type Freshness = "fresh" | "daily";
+
+/** The checks of a region that say whether each member would serve after a restart. */
+export type StartCheck = "restart" | "certificates" | "unsealing";
+
 /** What only a member itself knows. The leader collects it. */
 export interface NodeReport extends NodeSettings {
   /** Empty if the console is disabled. Absent before 0.6.0. */
   readonly consoleUrl?: string;
-  /** Why its configured key would not unseal it after a restart. */
+  /** What a trial of its next start found. Releases up to 0.8.0 leave it out. */
+  readonly nextStart?: Readonly<Record<StartCheck, readonly Problem[]>> | undefined;
+  /** The first problem of `nextStart.unsealing`. Releases up to 0.8.0 send and read only this. */
   readonly unsealing?: Problem | undefined;
   /** Whether `unsealing` covers a key program. Releases up to 0.7.0 do not run it. */
   readonly testsKeyProgram?: true;
@@ -124,6 +140,33 @@ export function isProblem({ status }: Problem): boolean {
 export function findingsOf(check: string, ...[problems, allIsWell]: Verdict): Finding[] {
   const found = problems.flatMap((problem) => (problem ? [{ check, ...problem }] : []));
   return found.length > 0 ? found : [{ check, status: "ok", message: allIsWell }];
+}
+
+/** Groups findings from several sources by check. A check is `ok` only if every source says so. */
+export function mergeFindings(findings: readonly Finding[]): Finding[] {
+  return [...new Set(findings.map(({ check }) => check))].flatMap((name) => {
+    const found = findings.filter(({ check }) => check === name);
+    const open = found.filter(({ status }) => status !== "ok");
+    return open.length > 0 ? open : found;
+  });
+}
+
+/**
+ * The findings to show to a person, who should read of each cause once. A link that is down, for
+ * example, is an error of `replication`, and also makes `failover` warn. JSON output and metrics
+ * keep both, because a program may watch only one check.
+ *
+ * A finding stays if the reader does not get the one that it repeats, or if that is less severe.
+ */
+export function withoutRepeats<Each extends Finding>(findings: readonly Each[]): Each[] {
+  const severity = { ok: 0, skipped: 1, warning: 2, error: 3 };
+  const originals = findings.filter(({ repeats }) => repeats === undefined);
+  return findings.filter(
+    ({ repeats, status }) =>
+      !originals.some(
+        (each) => each.check === repeats && severity[each.status] >= severity[status],
+      ),
+  );
 }
 
 export function withoutPeriod(text: string): string {

@@ -9,6 +9,7 @@ import { checksOf, type CheckOf } from "./checks.ts";
 import {
   errorOf,
   findingsOf,
+  mergeFindings,
   notChecked,
   notCheckedYet,
   olderRelease,
@@ -35,20 +36,24 @@ export interface RegionSurvey {
   /** From the node that responded at the configured endpoints. */
   readonly first: StatusResponse;
   readonly members: readonly MemberSurvey[];
+  /** When `first` arrived, by the caller's clock. Absent if a node judges its own region. */
+  readonly receivedAt?: number | undefined;
 }
 
 /** For a caller that reaches one node only: the others are judged by their reports to it. */
-export function surveyFrom(first: StatusResponse): RegionSurvey {
+export function surveyFrom(first: StatusResponse, receivedAt?: number): RegionSurvey {
   const members = first.members.map((member) => ({
     member,
     status: member.nodeId === first.nodeId ? first : undefined,
     failure: member.reachable === true ? undefined : `${first.nodeId ?? ""} has no report from it`,
   }));
-  return { first, members };
+  return { first, members, receivedAt };
 }
 
 /** As `ClusterMember.clock_skew_ms` documents it. */
 const toleratedSkewMs = 10_000;
+/** Far longer than a response takes, and less than a signature allows. */
+const toleratedCallerSkewMs = 60_000;
 /** A managed certificate is renewed 45 days before it expires. */
 const expiryWarningMs = 14 * 86_400_000;
 
@@ -74,7 +79,7 @@ const evaluators: Readonly<
       storedTimeProblem(first),
       ...unreported(members, ({ member }) => member.clockSkewMs !== undefined),
     ],
-    "No member's clock is over 10 s off.",
+    "No member's clock is over 10 s off the majority's.",
   ],
   disk: ({ members }) => [
     [
@@ -87,10 +92,10 @@ const evaluators: Readonly<
     [...ofEach(members, (each) => expiryProblem(each, now)), unknownExpiries(members)],
     "None in use expires within 14 days.",
   ],
-  versions: ({ members }) => {
+  versions: ({ first, members }) => {
     const up = members.filter(isUp);
     return [
-      [versionProblem(up), ...unreported(members, isUp)],
+      [versionProblem(up) ?? heldLevelProblem(first, up), ...unreported(members, isUp)],
       `Running members: ${versionsOf(up)}.`,
     ];
   },
@@ -125,8 +130,11 @@ export function regionFindings(
   now: number,
 ): Finding[] {
   const own = checkStatus(survey, now);
+  const clock = callerClockProblem(survey.first, survey.receivedAt);
+  const ofCaller = clock ? [{ check: "clocks", ...clock }] : [];
   if (typeof served === "string") {
-    return [...own, ...checksOf("leader").map((check) => ({ check, ...notChecked(served) }))];
+    const skipped = checksOf("leader").map((check) => ({ check, ...notChecked(served) }));
+    return mergeFindings([...own, ...ofCaller, ...skipped]);
   }
   const known = served as readonly Finding[];
   const keyOf = ({ check, status, member = "" }: Finding): string => `${check} ${status} ${member}`;
@@ -135,12 +143,7 @@ export function regionFindings(
   const unknownToLeader = checksOf("leader")
     .filter((name) => known.every(({ check }) => check !== name))
     .map((check) => ({ check, ...olderRelease }));
-  const all = [...known, ...onlyOwn, ...unknownToLeader];
-  return [...new Set(all.map(({ check }) => check))].flatMap((name) => {
-    const found = all.filter(({ check }) => check === name);
-    const open = found.filter(({ status }) => status !== "ok");
-    return open.length > 0 ? open : found;
-  });
+  return mergeFindings([...known, ...onlyOwn, ...ofCaller, ...unknownToLeader]);
 }
 
 function ofEach(
@@ -249,6 +252,21 @@ function clockProblem(each: MemberSurvey): Problem | undefined {
   );
 }
 
+/**
+ * Members that share a wrong time source agree with each other, so only a caller can notice. This
+ * is a warning, because the wrong clock may be the caller's.
+ */
+function callerClockProblem({ time }: StatusResponse, receivedAt?: number): Problem | undefined {
+  if (time === undefined || receivedAt === undefined) return undefined;
+  const skewMs = time - receivedAt;
+  if (Math.abs(skewMs) <= toleratedCallerSkewMs) return undefined;
+  const amount = durationOf(Math.round(Math.abs(skewMs) / 1_000));
+  return warningOf(
+    `The region's clocks are ${amount} ${skewMs > 0 ? "ahead of" : "behind"} this machine's. AWS clients are rejected once their clock differs by 5 minutes.`,
+    "Correct whichever is wrong, and run NTP on every machine.",
+  );
+}
+
 /** Stored time never decreases. It advances at half speed until the clocks have caught up. */
 function storedTimeProblem({ storedTimeAheadMs = 0 }: StatusResponse): Problem | undefined {
   if (storedTimeAheadMs <= toleratedSkewMs) return undefined;
@@ -308,6 +326,21 @@ function versionProblem(up: readonly MemberSurvey[]): Problem | undefined {
   return warningOf(
     `The members run different versions: ${versionsOf(up)}.`,
     "Finish the upgrade; new features wait for the last member. See docs/operate/upgrades.md.",
+  );
+}
+
+/** For members that all run the release of the node that gave the status. */
+function heldLevelProblem(
+  { releaseFeatureLevel: highest }: StatusResponse,
+  up: readonly MemberSurvey[],
+): Problem | undefined {
+  if (highest === undefined) return undefined;
+  const levelOf = ({ member }: MemberSurvey): number => member.featureLevel ?? highest;
+  const holding = up.filter((each) => levelOf(each) < highest);
+  if (holding.length === 0) return undefined;
+  return warningOf(
+    `The upgrade is unfinished: the region is held at feature level ${Math.min(...holding.map(levelOf))} by ${holding.map(idOf).join(", ")}, so what needs a level up to ${highest} is rejected.`,
+    "Once you need no rollback, remove maxFeatureLevel from each configuration, and restart the nodes one at a time.",
   );
 }
 

@@ -3,6 +3,7 @@ import {
   errorOf,
   notChecked,
   olderRelease,
+  type StartCheck,
   type Verdict,
   warningOf,
 } from "../../contract/health/finding.ts";
@@ -16,9 +17,11 @@ import { checkExpiries } from "./expiry-check.ts";
 import { ofMembers } from "./member-reports.ts";
 import { RecentExpiries } from "./recent-expiries.ts";
 
-export function createCoreChecks(): Checks<"unsealing" | "audit" | "expiry" | "follow-ups"> {
+export function createCoreChecks(): Checks<StartCheck | "audit" | "expiry" | "follow-ups"> {
   const recentExpiries = new RecentExpiries();
   return async (evidence) => ({
+    restart: checkRestart(evidence),
+    certificates: checkCertificateFiles(evidence),
     unsealing: checkUnsealing(evidence),
     audit: checkAudit(evidence),
     expiry: await checkExpiries(evidence, recentExpiries),
@@ -26,9 +29,22 @@ export function createCoreChecks(): Checks<"unsealing" | "audit" | "expiry" | "f
   });
 }
 
+function checkRestart({ reports }: Evidence): Verdict {
+  const problems = ofMembers(reports, ({ nextStart }) => nextStart?.restart ?? olderRelease);
+  return [problems, "Each member's configuration and files would let it start again."];
+}
+
+/** Adds to the check of the same name that judges the certificates in use by their dates. */
+function checkCertificateFiles({ reports }: Evidence): Verdict {
+  const untried = { ...olderRelease, repeats: "restart" };
+  const problems = ofMembers(reports, ({ nextStart }) => nextStart?.certificates ?? untried);
+  return [problems, "The next start could use each member's certificate files."];
+}
+
 function checkUnsealing({ deps, reports }: Evidence): Verdict {
   const needsProgram = deps.group.view.keyring()?.source?.kind === "command";
-  const problems = ofMembers(reports, ({ unsealing, testsKeyProgram }) => {
+  const problems = ofMembers(reports, ({ nextStart, unsealing, testsKeyProgram }) => {
+    if (nextStart !== undefined) return nextStart.unsealing;
     const isUntested = needsProgram && testsKeyProgram !== true;
     return unsealing ?? (isUntested ? olderRelease : undefined);
   });

@@ -4,10 +4,12 @@ import type { Evidence } from "../services/extensions.ts";
 
 export function ofMembers(
   reports: Evidence["reports"],
-  problemOf: (report: NodeReport) => Problem | undefined,
+  problemsOf: (report: NodeReport) => Problem | readonly Problem[] | undefined,
 ): Problem[] {
   return [...reports].flatMap(([member, report]) => {
-    const problem = report ? problemOf(report) : notChecked("it is down, or runs an older release");
-    return problem ? [{ ...problem, member, message: `${member}: ${problem.message}` }] : [];
+    const found = report ? problemsOf(report) : notChecked("it is down, or runs an older release");
+    return [found ?? []]
+      .flat()
+      .map((each) => ({ ...each, member, message: `${member}: ${each.message}` }));
   });
 }

@@ -6,8 +6,10 @@ import { regionChecks, type RegionCheck } from "../../contract/health/checks.ts"
 import {
   findingsOf,
   isProblem,
+  mergeFindings,
   notChecked,
   type Finding,
+  type Freshness,
   type NodeReport,
   type Verdict,
 } from "../../contract/health/finding.ts";
@@ -22,7 +24,6 @@ import type { OperationCall, HandlersFor } from "../services/operation-call.ts";
 import { queryMember, responseOf } from "../services/reports/member-queries.ts";
 import { isMet, own, required, type RequirementTable } from "../services/requirements.ts";
 import type { Evidence } from "../services/extensions.ts";
-import type { Freshness } from "../services/unsealing/key-program-test.ts";
 
 export interface HealthDeps {
   readonly status: () => StatusResponse;
@@ -130,7 +131,18 @@ export class RegionHealth {
     }
     const found = [...byCheck].flatMap(([check, verdict]) => findingsOf(check, ...verdict));
     const status = visibleStatus({ deps, caller }, this.#deps.status());
-    return [...checkStatus(surveyFrom(status), deps.clock.now()), ...found];
+    // Some checks of the status also have evidence that only the leader collects.
+    const byStatus = checkStatus(surveyFrom(status), deps.clock.now());
+    const statusChecks = new Set(byStatus.map(({ check }) => check));
+    const further = found.filter((each) => statusChecks.has(each.check) && each.status !== "ok");
+    const all = [
+      ...mergeFindings([...byStatus, ...further]),
+      ...found.filter(({ check }) => !statusChecks.has(check)),
+    ];
+    return all.map((each) => ({
+      ...each,
+      repeats: each.repeats ?? findOriginal(each, all)?.check,
+    }));
   }
 
   async reports(
@@ -151,6 +163,21 @@ export class RegionHealth {
   }
 }
 
+/** The finding of another check that names the cause of this finding, if there is one. */
+function findOriginal(finding: Finding, all: readonly Finding[]): Finding | undefined {
+  if (finding.countsErrors) {
+    return all.find(
+      ({ check, status }) => status === "error" && regionChecks.get(check)?.stopsApplications,
+    );
+  }
+  if (finding.check !== "certificates" || finding.status !== "warning") return undefined;
+  // `certificates` knows only a member's earliest date. `expiry` names the file and its renewal.
+  return all.find(
+    ({ check, kind, member = finding.member }) =>
+      check === "expiry" && (kind === "certificate" || kind === "ca") && member === finding.member,
+  );
+}
+
 function publicFields({
   check,
   status,
@@ -159,8 +186,9 @@ function publicFields({
   member,
   region,
   secret,
+  repeats,
 }: Finding): Finding {
-  return { check, status, message, remedy, member, region, secret };
+  return { check, status, message, remedy, member, region, secret, repeats };
 }
 
 /** A message that names the first permission for `operation` that the caller lacks, if any. */

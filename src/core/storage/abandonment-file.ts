@@ -29,9 +29,11 @@ type Abandonment = z.infer<typeof fileSchema>;
 /** The node's cluster was given up for another. The node must stop, and must not start again. */
 export class NodeAbandonedError extends Error {
   override readonly name = "NodeAbandonedError";
+  readonly successor: Successor;
 
   constructor(successor: Successor) {
     super(`${describeAbandonment(successor)} ${abandonmentRemedy}`);
+    this.successor = successor;
   }
 }
 

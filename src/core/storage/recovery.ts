@@ -118,10 +118,10 @@ export class IdentityMismatchError extends Error {
  */
 export async function recoverData(options: OpenOptions): Promise<RecoveredData> {
   mkdirSync(options.directory, { recursive: true, mode: 0o700 });
-  requireTrusted(options.directory);
+  requireIntactMarkers(options.directory);
   const watermarkPath = join(options.directory, "floor");
   const databasePath = join(options.directory, "db");
-  const watermarkBatch = readWatermark(watermarkPath, databasePath);
+  const watermarkBatch = readWatermark(watermarkPath);
 
   await checkFiles(databasePath, watermarkBatch);
   const database = await openDatabase(databasePath, options.memory);
@@ -155,7 +155,11 @@ export async function recoverFrom(
 }
 
 /** The watermark is created first, so if either is missing after a write, data has been lost. */
-function readWatermark(watermarkPath: string, databasePath: string): number {
+/** Checks the files beside the database, and changes nothing. Throws `CorruptionError`. */
+export function requireIntactMarkers(directory: string): void {
+  requireTrusted(directory);
+  const watermarkPath = join(directory, "floor");
+  const databasePath = join(directory, "db");
   const batch = WatermarkFile.read(watermarkPath);
   const hasDatabase = existsSync(databasePath);
   if (batch === undefined && hasDatabase) {
@@ -164,6 +168,10 @@ function readWatermark(watermarkPath: string, databasePath: string): number {
   if (batch !== undefined && batch > 0 && !hasDatabase) {
     throw damagedFile(databasePath, "the database is missing");
   }
+}
+
+function readWatermark(watermarkPath: string): number {
+  const batch = WatermarkFile.read(watermarkPath);
   if (batch === undefined) WatermarkFile.create(watermarkPath);
   return batch ?? 0;
 }
@@ -270,6 +278,11 @@ function checkIdentity(bytes: Uint8Array, expected: NodeIdentity): void {
     region: row.region,
     nodeId: nodeId(idOf(row.nodeId, "the identity's node")),
   };
+  requireSameIdentity(found, expected);
+}
+
+/** Throws `IdentityMismatchError`. `found` is the identity of the data. */
+export function requireSameIdentity(found: NodeIdentity, expected: NodeIdentity): void {
   for (const key of ["clusterId", "region", "nodeId"] as const) {
     if (found[key] === expected[key]) continue;
     throw new IdentityMismatchError(

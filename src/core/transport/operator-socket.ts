@@ -63,10 +63,20 @@ export async function listenForOperator(deps: OperatorSocketDeps): Promise<Opera
 
 /** This process already owns the data exclusively, so an existing socket is from a dead process. */
 function preparePlace(path: string): void {
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  requireSocketPlace(path);
+  rmSync(path, { force: true });
+}
+
+/**
+ * Throws `ConfigurationError` if the socket cannot be created safely, and changes nothing.
+ * `forbidden` has the permission bits that an existing directory must not have.
+ */
+export function requireSocketPlace(path: string, forbidden = 0o077): void {
   const folder = dirname(path);
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const { uid, mode } = lstatSync(folder);
-  if (uid !== process.geteuid?.() || (mode & 0o077) !== 0) {
+  const stats = lstatSync(folder, { throwIfNoEntry: false });
+  if (stats === undefined) return;
+  if (stats.uid !== process.geteuid?.() || (stats.mode & forbidden) !== 0) {
     throw new ConfigurationError(
       `The directory of the operator socket, ${folder}, is accessible to other users: it must belong ` +
         'to the node\'s user and have mode 700. Fix it, or set "operatorSocket" to another path',
@@ -79,7 +89,6 @@ function preparePlace(path: string): void {
         'there. Move it, or set "operatorSocket" to another path',
     );
   }
-  rmSync(path, { force: true });
 }
 
 function serve(socket: Socket, deps: OperatorSocketDeps): void {

@@ -73,8 +73,8 @@ function startShippers(node: Node): Shipper[] {
 
 /** Its files are read again, so that a token or a CA can be replaced without a restart. */
 function collectorAddress({ url, caFile, tokenFile }: CollectorSettings): CollectorAddress {
-  const ca = followFile(caFile, textOf("audit.https.caFile", caFile));
-  const token = followFile(tokenFile, textOf("audit.https.tokenFile", tokenFile));
+  const ca = followFile(caFile, readCollectorFile("caFile", caFile));
+  const token = followFile(tokenFile, readCollectorFile("tokenFile", tokenFile));
   return {
     url,
     get ca() {
@@ -86,11 +86,17 @@ function collectorAddress({ url, caFile, tokenFile }: CollectorSettings): Collec
   };
 }
 
-function textOf(field: string, path: string | undefined): string | undefined {
+/** Throws `ConfigurationError`. */
+export function readCollectorFile(
+  key: "caFile" | "tokenFile",
+  path: string | undefined,
+): string | undefined {
   if (path === undefined) return undefined;
   try {
     return readTextFile(path, maxFileBytes.certificates);
   } catch (error) {
-    throw new ConfigurationError(`${field} names ${path}, which cannot be read`, { cause: error });
+    throw new ConfigurationError(`audit.https.${key} names ${path}, which cannot be read`, {
+      cause: error,
+    });
   }
 }

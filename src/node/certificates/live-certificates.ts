@@ -12,11 +12,10 @@ import {
   ownCertificate,
   validityOf,
   ExpiryWarnings,
-  peerCertificateProblem,
   type Validity,
   type CertificateTexts,
 } from "./certificate-check.ts";
-import { nodeUri, type PeerCertificates } from "../../core/consensus/peers/peer-identity.ts";
+import type { PeerCertificates } from "../../core/consensus/peers/peer-identity.ts";
 import type { Configuration } from "../config/config.ts";
 import type { ServerIdentity } from "../../core/transport/tls-connections.ts";
 import type { ChainCertificate } from "../../contract/health/finding.ts";
@@ -59,10 +58,9 @@ export class LiveCertificates {
     const { use, files } = deps;
     this.#deps = deps;
     this.#warnings = new ExpiryWarnings(deps);
-    const found = readTexts(files);
-    const problem = typeof found === "string" ? found : pemProblem(found);
-    if (typeof found === "string" || problem !== undefined) {
-      throw new ConfigurationError(`tls.${use}: ${files.cert} cannot be used: ${problem ?? ""}.`);
+    const found = readUsableTexts(files);
+    if (typeof found === "string") {
+      throw new ConfigurationError(`tls.${use}: ${files.cert} cannot be used: ${found}.`);
     }
     this.#current = found;
     this.#validity = validityOf(ownCertificate(found));
@@ -123,8 +121,14 @@ export class LiveCertificates {
   }
 }
 
+/** The contents of the files, or a message that says why a node cannot start with them. */
+export function readUsableTexts(files: CertificateTexts): CertificateTexts | string {
+  const found = readTexts(files);
+  return typeof found === "string" ? found : (pemProblem(found) ?? found);
+}
+
 /** The contents of the files, or a message that says why they cannot be read. */
-export function readTexts({ cert, key, ca }: CertificateTexts): CertificateTexts | string {
+function readTexts({ cert, key, ca }: CertificateTexts): CertificateTexts | string {
   try {
     return {
       cert: readTextFile(cert, maxFileBytes.certificates),
@@ -196,7 +200,8 @@ export function nodeCertificates(
     serverCa = readServerCa(serverCaFile, server.current.cert);
     if (serverCa.ca !== before) parseChains();
   };
-  const timer = setInterval(check, lookMs);
+  // A start that fails later never calls `close`.
+  const timer = setInterval(check, lookMs).unref();
   check();
   return {
     server: asInUse(server, tls.server.oldest),
@@ -210,17 +215,6 @@ export function nodeCertificates(
       clearInterval(timer);
     },
   };
-}
-
-/** Throws `ConfigurationError` for a peer certificate that the other nodes would reject. */
-export function requirePeerIdentity(configuration: Configuration, peer: PeerCertificates): void {
-  // A managed one is replaced as soon as the node is unsealed.
-  if (configuration.tls.peer.managed === true) return;
-  const problem = peerCertificateProblem(peer, nodeUri(configuration, configuration.nodeId));
-  if (problem === undefined) return;
-  throw new ConfigurationError(
-    `tls.peer: ${configuration.tls.peer.cert} cannot be used: ${problem}.`,
-  );
 }
 
 /** A live view. Do not copy or spread it: its getters return new values after a reload. */

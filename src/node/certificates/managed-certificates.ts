@@ -1,7 +1,6 @@
 // Issues and renews this node's certificates from the region's own CA. A node signs for itself from
 // its local state and needs neither a leader nor a peer, so it recovers even if its certificates
 // expired while it was down.
-import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { nodeUri } from "../../core/consensus/peers/peer-identity.ts";
@@ -23,7 +22,11 @@ import type { NodeIdentity } from "../../core/storage/recovery.ts";
 import type { Configuration } from "../config/config.ts";
 import { installBundle, installedGeneration } from "./bundle-file.ts";
 import { ownCertificate, validityOf } from "./certificate-check.ts";
-import type { CertificateUse, NodeCertificates } from "./live-certificates.ts";
+import {
+  readUsableTexts,
+  type CertificateUse,
+  type NodeCertificates,
+} from "./live-certificates.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Log } from "../../core/observability/log.ts";
 import { BackgroundJob, maxIntervalMs, type JobDeps } from "../../core/services/background-job.ts";
@@ -175,9 +178,13 @@ export class ManagedCertificates {
 
   #isDue(profile: CertificateProfile, { certificate }: RegionAuthority): boolean {
     const { configuration, clock } = this.#deps;
-    const [own] = certificatesIn(readFileSync(configuration.tls[profile.use].cert, "utf8"));
+    const { cert, key } = configuration.tls[profile.use];
+    // The files are judged, and not the certificate in use, because the next start reads them.
+    const texts = readUsableTexts({ cert, key });
+    if (typeof texts === "string") return true;
+    const own = ownCertificate(texts);
     const [issuer] = certificatesIn(certificate);
-    if (own === undefined || issuer === undefined || !hasIssued(issuer, own)) return true;
+    if (issuer === undefined || !hasIssued(issuer, own)) return true;
     const { from, until } = validityOf(own);
     const now = clock.now();
     if (now < from || until - now < profile.lifetimeMs / 2) return true;

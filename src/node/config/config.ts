@@ -18,12 +18,15 @@ import { auditSection, withSeenPaths } from "./audit-section.ts";
 import { backupSection, withBackupPaths } from "../../features/backups/api.ts";
 import { parseAddress } from "../../base/host-and-port.ts";
 import { wholeNumber } from "../../core/feature/setting-fields.ts";
+import type { StartCheck } from "../../contract/health/finding.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
 /** A node's validated configuration. Addresses are `host:port`, paths are absolute. */
 export type Configuration = Omit<z.infer<typeof configurationSchema>, "unseal"> & {
   /** The sources of the unseal key, in the order they are tried. */
   readonly unseal: sections.UnsealSection;
+  /** The file that it was read from. */
+  readonly file: string;
 };
 
 /** The configuration as written in the file, before defaults are applied. */
@@ -254,19 +257,20 @@ const administratorSchema = z
     },
   );
 
-/**
- * Reads a node's configuration. Relative paths are resolved against the folder of the file.
- *
- * Every file that it names must exist and be readable; `dataDir` need not exist yet.
- */
-export function loadConfiguration(path: string): Configuration {
+/** Reads a node's configuration. Relative paths are resolved against the folder of the file. */
+export function readConfiguration(path: string): Configuration {
   const configuration = parseFile(path, readText(path), configurationSchema);
   if ((configuration.unseal === undefined) === (configuration.rootKeyFile === undefined)) {
     throw new ConfigurationError(`${path}: the file must have one of rootKeyFile and unseal.`);
   }
-  const absolute = withAbsolutePaths(configuration, dirname(resolve(path)));
-  checkFiles(path, absolute);
-  return absolute;
+  return withAbsolutePaths(configuration, resolve(path));
+}
+
+/** Like `readConfiguration`, but every file that it names must exist and be readable. */
+export function loadConfiguration(path: string): Configuration {
+  const configuration = readConfiguration(path);
+  for (const named of namedFiles(configuration)) requireReadable(path, named);
+  return configuration;
 }
 
 /** A valid configuration file as it was written: no defaults added, no paths resolved. */
@@ -295,12 +299,13 @@ export function loadBootstrapFile(path: string): BootstrapData {
 
 type ParsedFile = z.infer<typeof configurationSchema>;
 
-function withAbsolutePaths(configuration: ParsedFile, folder: string): Configuration {
+function withAbsolutePaths(configuration: ParsedFile, file: string): Configuration {
   const { rootKeyFile, operatorSocket, administratorFile, firstStartFile } = configuration;
   const { server, peer } = configuration.tls;
-  const seen = (path: string): string => resolve(folder, path);
+  const seen = (path: string): string => resolve(dirname(file), path);
   return {
     ...configuration,
+    file,
     dataDir: seen(configuration.dataDir),
     audit: withSeenPaths(configuration.audit, seen),
     console: withConsolePaths(configuration.console, seen),
@@ -325,28 +330,43 @@ function unsealSources({ unseal, rootKeyFile }: ParsedFile): sections.UnsealSect
   return rootKeyFile === undefined ? [] : [{ kind: "key_file", file: rootKeyFile }];
 }
 
-function checkFiles(path: string, configuration: Configuration): void {
+export interface NamedFile {
+  /** The key of the configuration that names it. */
+  readonly field: string;
+  readonly path: string;
+  /** The check of the region that reports it if it is unreadable. */
+  readonly check: StartCheck;
+}
+
+/** The files that every start reads. The bootstrap file is read only once, so it may be deleted. */
+export function namedFiles(configuration: Configuration): NamedFile[] {
   const { tls, rootKeyFile, unseal, administratorFile } = configuration;
   const keyFiles = unseal.flatMap((source, place) =>
     source.kind === "key_file" ? [[`unseal[${place}].file`, source.file] as const] : [],
   );
-  const files = {
-    "tls.server.cert": tls.server.cert,
-    "tls.server.key": tls.server.key,
-    "tls.peer.ca": tls.peer.ca,
-    "tls.peer.cert": tls.peer.cert,
-    "tls.peer.key": tls.peer.key,
-    ...(rootKeyFile === undefined ? Object.fromEntries(keyFiles) : { rootKeyFile }),
-    ...(administratorFile === undefined ? {} : { administratorFile }),
-    ...consoleFiles(configuration.console),
-  };
-  for (const [field, file] of Object.entries(files)) {
-    try {
-      accessSync(file, constants.R_OK);
-    } catch (error) {
-      throw new ConfigurationError(
-        `${path}: ${field} names ${file}, which cannot be read (${readFailure(error)}).`,
-      );
-    }
+  const named = (check: StartCheck, paths: Readonly<Record<string, string | undefined>>) =>
+    Object.entries(paths).flatMap(([field, path]) => (path ? [{ field, path, check }] : []));
+  return [
+    ...named("certificates", {
+      "tls.server.cert": tls.server.cert,
+      "tls.server.key": tls.server.key,
+      "tls.peer.ca": tls.peer.ca,
+      "tls.peer.cert": tls.peer.cert,
+      "tls.peer.key": tls.peer.key,
+    }),
+    ...named("unsealing", rootKeyFile ? { rootKeyFile } : Object.fromEntries(keyFiles)),
+    ...named("restart", { administratorFile, ...consoleFiles(configuration.console) }),
+  ];
+}
+
+/** Throws `ConfigurationError`. `source` is the configuration file. */
+export function requireReadable(source: string, { field, path }: NamedFile): void {
+  try {
+    accessSync(path, constants.R_OK);
+  } catch (cause) {
+    throw new ConfigurationError(
+      `${source}: ${field} names ${path}, which cannot be read (${readFailure(cause)}).`,
+      { cause },
+    );
   }
 }

@@ -1,15 +1,13 @@
-// What can be checked of one node from its configuration and its machine. Nothing is written, and
-// the node's database is not opened, so the node may be running.
-import { accessSync, constants, readdirSync, statSync } from "node:fs";
+// What can be checked of one node from its configuration and its machine: whether it would start,
+// and risks that a start accepts. Nothing is written, and the node's database is not opened, so the
+// node may be running.
+import { readdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { X509Certificate } from "node:crypto";
-import { ConfigurationError } from "../../base/configuration-error.ts";
 import {
   errorOf,
   findingsOf,
   notCheckedYet,
   warningOf,
-  type ChainCertificate,
   type Finding,
   type NodeDiagnosis,
   type Problem,
@@ -23,98 +21,84 @@ import {
   isKeySourceError,
 } from "../../core/services/unsealing/unseal-key-sources.ts";
 import { diskSizeAt, spaceLimitsFor } from "../../core/storage/disk-space.ts";
-import { loadAdministrator, type Configuration } from "../config/config.ts";
-import { TemporaryFailure } from "../exit.ts";
+import type { Configuration } from "../config/config.ts";
 import { nodeDirectory } from "../config/node-directory.ts";
-import { isListening, requireFreePorts } from "../launch/preflight.ts";
-import { checkKeyFiles } from "../open-keyring-service.ts";
-import { nodeUri } from "../../core/consensus/peers/peer-identity.ts";
+import { isListening } from "../preflight.ts";
 import { coversName } from "../../core/crypto/certificate-text.ts";
-import {
-  pemProblem,
-  ownCertificate,
-  peerCertificateProblem,
-} from "../certificates/certificate-check.ts";
-import { readTexts, type CertificateUse } from "../certificates/live-certificates.ts";
+import { ownCertificate } from "../certificates/certificate-check.ts";
+import { readUsableTexts } from "../certificates/live-certificates.ts";
 import { parseAddress } from "../../base/host-and-port.ts";
-import { describeRenewal, listChain, needsWarning } from "../certificates/certificate-chain.ts";
 import { auditDirectory } from "../audit-retention.ts";
 import { filesOfNode } from "../../core/audit/trail-files.ts";
 import {
-  abandonmentRemedy,
-  describeAbandonment,
-  readAbandonment,
-} from "../../core/storage/abandonment-file.ts";
-import { CorruptionError } from "../../core/storage/codecs/corruption.ts";
+  checkStart,
+  requireWritableDirectory,
+  writtenDirectories,
+  type StartStep,
+} from "../start-check.ts";
 
 const mebibyte = 1_048_576;
 /** Free space below this multiple of the node's own threshold is worth a warning. */
 const spaceMargin = 4;
 
 export async function checkNode(
-  file: string,
   configuration: Configuration,
   now: EpochMs,
 ): Promise<NodeDiagnosis> {
-  const { clusterId, nodeId, region, dataDir, operatorSocket } = configuration;
+  const { file, clusterId, nodeId, region, dataDir, operatorSocket } = configuration;
   const isRunning = await isListening(operatorSocket ?? nodeSocketOf(dataDir));
+  const running = isRunning ? "elsewhere" : undefined;
+  const start = await checkStart(() => configuration, { now, running });
+  const problemsOf = (...steps: readonly StartStep[]): Problem[] =>
+    start
+      .filter(({ step }) => steps.includes(step))
+      .map(({ status, message, remedy }) => ({ status, message, remedy }));
+  const configured = findingsOf(
+    "configuration",
+    problemsOf("named-files", "configuration", "data"),
+    `${file} configures node ${nodeId} of ${region}.`,
+  );
+  // The other checks would say "ok" of files that they could not read.
+  if (problemsOf("named-files").length > 0) return { findings: configured };
+  const unwritable = problemsOf("directories");
+  const ports = problemsOf("ports");
   // `node` is left to the command line, which calls the running node.
   const findings: Readonly<Record<Exclude<CheckOf<"node">, "node">, readonly Finding[]>> = {
-    configuration: findingsOf(
-      "configuration",
-      [abandonmentProblem(dataDir)],
-      `${file} configures node ${nodeId} of ${region}.`,
+    configuration: configured,
+    certificates: findingsOf(
+      "certificates",
+      [...problemsOf("certificates"), namesProblem(configuration)],
+      "The server and peer certificates are valid.",
     ),
-    certificates: checkCertificates(configuration, now),
-    "file-modes": checkFileModes(file, configuration),
+    "file-modes": findingsOf(
+      "file-modes",
+      [...problemsOf("private-files"), ...modeProblems(configuration)],
+      "Keys, credentials and data are private.",
+    ),
     "key-program": await checkKeyPrograms(configuration),
-    disk: await checkDisks(configuration),
-    ports: isRunning ? [] : await checkPorts(configuration),
+    disk: findingsOf(
+      "disk",
+      unwritable.length > 0 ? unwritable : await spaceProblems(configuration),
+      `There is enough free space in ${writtenDirectories(configuration).join(" and ")}.`,
+    ),
+    ports:
+      isRunning && ports.length === 0
+        ? []
+        : findingsOf("ports", ports, "The node's ports are free."),
   };
-  return { findings: Object.values(findings).flat(), node: { clusterId, isRunning } };
+  return { findings: Object.values(findings).flat(), node: { clusterId, nodeId, isRunning } };
 }
 
-function abandonmentProblem(dataDir: string): Problem | undefined {
-  try {
-    const { successor } = readAbandonment(dataDir);
-    return successor && errorOf(describeAbandonment(successor), abandonmentRemedy);
-  } catch (error) {
-    if (error instanceof CorruptionError) return errorOf(error.message);
-    throw error;
-  }
-}
-
-function auditDirectoryOf(configuration: Configuration): string[] {
-  return configuration.audit.enabled ? [auditDirectory(configuration)] : [];
-}
-
-function checkFileModes(file: string, configuration: Configuration): Finding[] {
-  const { tls, dataDir, administratorFile, start } = configuration;
+function modeProblems(configuration: Configuration): (Problem | undefined)[] {
+  const { file, tls, start } = configuration;
   const { adminEnv, joinTokens } = nodeDirectory(dirname(file));
   const withSecrets = [tls.server.key, tls.peer.key, adminEnv, joinTokens];
-  const directories = [dataDir, ...auditDirectoryOf(configuration)];
-  const problems = [
-    startupProblem(() => {
-      checkKeyFiles(configuration);
-    }),
-    startupProblem(() => administratorFile && loadAdministrator(administratorFile)),
-    ...[...new Set([...withSecrets, ...directories])].map((path) => openToOthers(path, 0o007)),
+  const paths = new Set([...withSecrets, ...writtenDirectories(configuration)]);
+  return [
+    ...[...paths].map((path) => openToOthers(path, 0o007)),
     // A join token is a credential, and a user who can write the file chooses the key program.
     openToOthers(file, start?.kind === "join" ? 0o007 : 0o002),
   ];
-  return findingsOf("file-modes", problems, "Keys, credentials and data are private.");
-}
-
-function startupProblem(load: () => unknown): Problem | undefined {
-  try {
-    load();
-    return undefined;
-  } catch (error) {
-    if (isKeySourceError(error) || error instanceof ConfigurationError) {
-      return errorOf(error.message);
-    }
-    throw error;
-  }
 }
 
 function openToOthers(path: string, forbidden: number): Problem | undefined {
@@ -157,31 +141,16 @@ async function checkKeyPrograms({ unseal, clusterId, region }: Configuration): P
   return findingsOf("key-program", await Promise.all(problems), allIsWell);
 }
 
-async function checkDisks(configuration: Configuration): Promise<Finding[]> {
-  const directories = [configuration.dataDir, ...auditDirectoryOf(configuration)];
-  const problems = await Promise.all(directories.map((each) => diskProblem(each, configuration)));
-  return findingsOf(
-    "disk",
-    problems,
-    `There is enough free space in ${directories.join(" and ")}.`,
-  );
+function spaceProblems(configuration: Configuration): Promise<(Problem | undefined)[]> {
+  const directories = writtenDirectories(configuration);
+  return Promise.all(directories.map((each) => spaceProblem(each, configuration)));
 }
 
-async function diskProblem(
+async function spaceProblem(
   directory: string,
   configuration: Configuration,
 ): Promise<Problem | undefined> {
-  let existing = directory;
-  while (isAbsent(existing)) existing = dirname(existing);
-  try {
-    // The trailing slash makes the check fail if the path is a file.
-    accessSync(`${existing}/`, constants.W_OK | constants.X_OK);
-  } catch (error) {
-    return errorOf(
-      `Cannot write to ${directory} (${String((error as NodeJS.ErrnoException).code)}).`,
-      "Make it a directory that the node's user owns.",
-    );
-  }
+  const existing = requireWritableDirectory(directory);
   const { freeBytes, totalBytes } = await diskSizeAt(existing);
   const wanted = { reserveBytes: 0, lowBytes: configuration.disk.lowSpaceMiB * mebibyte };
   const { lowBytes } = spaceLimitsFor(totalBytes, wanted);
@@ -192,16 +161,6 @@ async function diskProblem(
     `The disk of ${directory} has only ${Math.floor(freeBytes / mebibyte)} MiB free.`,
     `Free or add space. Below ${Math.ceil(lowBytes / mebibyte)} MiB on its data disk, a node accepts no new data.`,
   );
-}
-
-/** False also for a path that cannot be examined, because its parent may be on another disk. */
-function isAbsent(path: string): boolean {
-  try {
-    statSync(path);
-    return false;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "ENOENT";
-  }
 }
 
 /** The size of the node's audit log, if that is on the same disk as `path` and can be read. */
@@ -217,86 +176,11 @@ function auditBytesOnDisk(path: string, configuration: Configuration): number {
   }
 }
 
-async function checkPorts({ listen }: Configuration): Promise<Finding[]> {
-  const addresses = Object.entries(listen).filter(([, address]) => address !== undefined);
-  const problems: (Problem | undefined)[] = [];
-  for (const [name, address] of addresses) {
-    const [first] = addresses.find(([, other]) => other === address) ?? [name];
-    problems.push(
-      first === name
-        ? await portProblem(name, String(address))
-        : errorOf(`listen.${first} and listen.${name} are the same address.`, "Change one."),
-    );
-  }
-  return findingsOf("ports", problems, "The node's ports are free.");
-}
-
-async function portProblem(name: string, address: string): Promise<Problem | undefined> {
-  try {
-    const warning = await requireFreePorts({ [name]: address }, `listen.${name}`);
-    return warning === undefined ? undefined : warningOf(warning);
-  } catch (error) {
-    if (!(error instanceof TemporaryFailure)) throw error;
-    return errorOf(`${error.message}.`);
-  }
-}
-
-// A node's certificate files, judged by the rules that the node applies when it loads them.
-
-function checkCertificates(configuration: Configuration, now: EpochMs): Finding[] {
-  const problems = (["server", "peer"] as const).flatMap((use) =>
-    problemsOf(configuration, use, now),
-  );
-  return findingsOf("certificates", problems, "The server and peer certificates are valid.");
-}
-
-function problemsOf(
-  configuration: Configuration,
-  use: CertificateUse,
-  now: EpochMs,
-): (Problem | undefined)[] {
-  const files = configuration.tls[use];
-  const name = `The ${use} certificate ${files.cert}`;
-  const remedy =
-    files.managed === true
-      ? "The node renews it when it is running, is unsealed and reaches the leader."
-      : "Replace its files. A running node picks them up within 10 seconds.";
-  const unusable = (cause: string): Problem => errorOf(`${name} cannot be used: ${cause}.`, remedy);
-  const texts = readTexts(files);
-  if (typeof texts === "string") return [unusable(texts)];
-  const problem = pemProblem(texts);
-  if (problem !== undefined) return [unusable(problem)];
-  const validities = listChain(use, texts, configuration.tls).map((certificate) =>
-    validityProblem(certificate, now),
-  );
-  if (use === "server") return [...validities, namesProblem(configuration, ownCertificate(texts))];
-  const identity = peerCertificateProblem(texts, nodeUri(configuration, configuration.nodeId));
-  return [...validities, identity === undefined ? undefined : unusable(identity)];
-}
-
-function validityProblem(certificate: ChainCertificate, now: EpochMs): Problem | undefined {
-  const { use, role, file, from, until } = certificate;
-  const names = {
-    own: `The ${use} certificate ${file}`,
-    intermediate: `An intermediate CA in ${file}`,
-    ca: `The CA in ${file}`,
-  };
-  const name = names[role];
-  const end = new Date(until).toISOString();
-  if (until <= now) return errorOf(`${name} expired on ${end}.`, describeRenewal(certificate));
-  if (from > now) {
-    const start = new Date(from).toISOString();
-    return errorOf(`${name} is not valid before ${start}.`, "Check this machine's clock.");
-  }
-  if (!needsWarning(certificate, now)) return undefined;
-  return warningOf(`${name} expires on ${end}.`, describeRenewal(certificate));
-}
-
 /** A warning only: a proxy that terminates TLS may verify another name. */
-function namesProblem(
-  { hostNames, advertise }: Configuration,
-  certificate: X509Certificate,
-): Problem | undefined {
+function namesProblem({ hostNames, advertise, tls }: Configuration): Problem | undefined {
+  const texts = readUsableTexts(tls.server);
+  if (typeof texts === "string") return undefined;
+  const certificate = ownCertificate(texts);
   const advertised = advertise && parseAddress(advertise.grpc)?.host;
   const names = [...hostNames, advertised ?? ""].map((name) => name.replace(/^\[|\]$/g, ""));
   const missing = [...new Set(names)].filter(

@@ -4,7 +4,7 @@ import { lstatSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { systemClock } from "../../base/clock.ts";
 import { errorOf, type NodeDiagnosis } from "../../contract/health/finding.ts";
-import { loadConfiguration } from "../config/config.ts";
+import { readConfiguration } from "../config/config.ts";
 import { checkNode } from "./check-node.ts";
 
 /**
@@ -33,8 +33,8 @@ function becomeOwnerOf(...paths: readonly string[]): void {
 async function diagnose(file: string): Promise<NodeDiagnosis> {
   try {
     becomeOwnerOf(dirname(file), file);
-    becomeOwnerOf(loadConfiguration(file).dataDir);
-    return await checkNode(file, loadConfiguration(file), systemClock.now());
+    becomeOwnerOf(readConfiguration(file).dataDir);
+    return await checkNode(readConfiguration(file), systemClock.now());
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
     return { findings: [{ check: "configuration", ...errorOf(error.message) }] };

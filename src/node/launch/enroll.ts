@@ -8,7 +8,7 @@ import { namedAuthorities } from "../../core/consensus/membership/join-admission
 import type { Enrolled, EnrollmentRequest } from "../certificates/enrollment.ts";
 import { post, RejectedCall, trustingNodesOf } from "../discovery/region-port.ts";
 import { TemporaryFailure } from "../exit.ts";
-import { replacementSteps } from "./preflight.ts";
+import { replacementSteps } from "../preflight.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const retryForMs = 15_000;

@@ -7,13 +7,14 @@ import { InvariantViolation } from "../../base/assert.ts";
 import { later, systemClock } from "../../base/clock.ts";
 import type { LaunchEvent, LaunchOrder } from "../../contract/local/launch-order.ts";
 import { createLog, type Log } from "../../core/observability/log.ts";
+import { holdsData } from "../../core/storage/watermark-file.ts";
 import { startNode, type RunningNode } from "../assembly.ts";
-import { loadConfiguration, type Configuration } from "../config/config.ts";
-import { describeFailure, exitCodeFor } from "../exit.ts";
+import { readConfiguration, type Configuration } from "../config/config.ts";
+import { describeFailure, exitCodeFor, type NodeHistory } from "../exit.ts";
 import { AutoMember } from "./auto-member.ts";
 import { bringUp } from "./bring-up.ts";
 import { nodeDirectory } from "../config/node-directory.ts";
-import { requireFreePorts, requireKnownAuthorities, requireSafeSettings } from "./preflight.ts";
+import { requireSafeSettings } from "../preflight.ts";
 import { prepareDirectory } from "./prepare.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -36,6 +37,7 @@ const flags = {
 
 /** Set once the node runs. Until then, `holdfast server` reports a failure as plain text. */
 let nodeLog: Log | undefined;
+let history: NodeHistory = "new";
 
 /** Logs the error and exits. Work in flight is recovered at the next start. */
 function endWith(error: unknown): never {
@@ -45,7 +47,7 @@ function endWith(error: unknown): never {
   if (isForeseen && nodeLog === undefined && process.argv.includes("--launched")) {
     process.stderr.write(`${sentence.replace(/\.$/, "")}.\n`);
   } else (nodeLog ?? createLog("info", {})).fatal(sentence, isForeseen ? {} : { error });
-  process.exit(exitCodeFor(error));
+  process.exit(exitCodeFor(error, history));
 }
 
 function parsedFlags(): ReturnType<typeof parseArgs<{ options: typeof flags }>>["values"] {
@@ -57,8 +59,11 @@ function parsedFlags(): ReturnType<typeof parseArgs<{ options: typeof flags }>>[
 }
 
 function configured(path: string): { readonly configuration: Configuration; readonly log: Log } {
-  const configuration = loadConfiguration(path);
-  requireKnownAuthorities({ env: process.env }, configuration.tls);
+  const configuration = readConfiguration(path);
+  // A configuration without `start` is that of a node which has had data.
+  if (configuration.start === undefined || holdsData(configuration.dataDir)) {
+    history = "initialized";
+  }
   const { nodeId, region, logLevel } = configuration;
   return { configuration, log: createLog(logLevel, { nodeId, region }) };
 }
@@ -82,6 +87,7 @@ async function run(
     log,
     clock: systemClock,
     later,
+    env: process.env,
     onFatal: endWith,
     serverCaFile,
     serveDiscovery: member?.answer.bind(member),
@@ -121,11 +127,11 @@ async function launch(): Promise<void> {
   const report = (event: LaunchEvent): void => void process.send?.(event);
   if (order.kind === "run") {
     const { configuration, log } = configured(order.config);
-    await requireFreePorts(configuration.listen, `"listen" in ${order.config}`);
     await run(configuration, log);
     return;
   }
   const directory = nodeDirectory(order.dataDir);
+  if (holdsData(directory.store)) history = "initialized";
   if (order.kind === "auto") process.on("SIGTERM", exitNow);
   await prepareDirectory(order, directory, (message) => {
     report({ kind: "notice", message });

@@ -44,7 +44,7 @@ import {
   requireNoRegionAt,
   requireStopped,
   requireWritable,
-} from "./preflight.ts";
+} from "../preflight.ts";
 import { isRestoredBy, restoreInto } from "./restore-into.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 

@@ -23,7 +23,7 @@ import type { OpenConverter } from "../offline/restore-backup.ts";
 import { OfflineRefusal } from "../offline/report.ts";
 import { autoConfiguration } from "./auto-start.ts";
 import { createPendingCredentials } from "./first-user.ts";
-import { requireNoRegionAt } from "./preflight.ts";
+import { requireNoRegionAt } from "../preflight.ts";
 
 type Order = (RestoreOrder | AutoOrder) & Pick<RestoreOrder, "file" | "unsealFile" | "newKeys">;
 

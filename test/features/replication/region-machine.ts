@@ -10,6 +10,7 @@ import { responseOf } from "../../../src/core/services/reports/member-queries.ts
 const usual: NodeReport = {
   isAuditWritable: true,
   auditShipping: [],
+  nextStart: { restart: [], certificates: [], unsealing: [] },
   testsKeyProgram: true,
   certificates: [],
   hostNames: [],

@@ -28,7 +28,7 @@ const file = newConfiguration({
   nodeId: "n1",
   hostNames: ["127.0.0.1", "lb.test"],
 });
-const configuration = { ...configurationSchema.parse(file), unseal: [] };
+const configuration = { ...configurationSchema.parse(file), unseal: [], file: "config.json" };
 
 describe("enrollment", () => {
   let node: ServiceNode;

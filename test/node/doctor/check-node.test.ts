@@ -39,7 +39,7 @@ describe("the doctor's checks of a node", () => {
   async function problems(changes: Partial<Configuration> = {}, now = Date.now()): Promise<string> {
     const disk = { reserveMiB: 0, lowSpaceMiB: 1 };
     const configuration = { ...loadConfiguration(file), disk, ...changes };
-    const { findings } = await checkNode(file, configuration, epochMs(now));
+    const { findings } = await checkNode(configuration, epochMs(now));
     return findings
       .filter(({ status }) => status !== "ok")
       .map(({ status, check, message }) => `${status} ${check}: ${message}`)

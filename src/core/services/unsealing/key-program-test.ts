@@ -1,7 +1,12 @@
 // Tests that a node's key program still returns the unseal key. A running node does not need the
 // program, so without a test its failure would show only when a restart leaves the node sealed.
 import type { Clock, Later } from "../../../base/clock.ts";
-import { notCheckedYet, warningOf, type Problem } from "../../../contract/health/finding.ts";
+import {
+  notCheckedYet,
+  warningOf,
+  type Freshness,
+  type Problem,
+} from "../../../contract/health/finding.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 export interface KeyProgramTestDeps {
@@ -11,12 +16,9 @@ export interface KeyProgramTestDeps {
   readonly onProgramFailure?: (cause: string) => void;
 }
 
-/** `fresh`: an operator asks, as with `doctor`. `daily`: the result of the last day will do. */
-export type Freshness = "fresh" | "daily";
-
 interface Result {
-  /** After a rekey, the program must unwrap another key. */
-  readonly sealId: string;
+  /** What was tested. It changes with a rekey, and with the program in the configuration. */
+  readonly subject: string;
   readonly hasFailed: boolean;
   readonly endedAtMs: number;
   readonly tookMs: number;
@@ -47,22 +49,22 @@ export class KeyProgramTest {
    * resolves to the cause if that fails.
    */
   async findProblem(
-    sealId: string,
+    subject: string,
     freshness: Freshness,
     attempt: () => Promise<string | undefined>,
   ): Promise<Problem | undefined> {
     const before = this.#last;
-    const isCurrent = before?.sealId === sealId && this.#isRecent(before, freshness);
+    const isCurrent = before?.subject === subject && this.#isRecent(before, freshness);
     // An earlier success says nothing of a program that hangs now.
     if (!isCurrent || this.#running !== undefined) {
-      this.#running ??= this.#run(sealId, attempt).finally(() => {
+      this.#running ??= this.#run(subject, attempt).finally(() => {
         this.#running = undefined;
       });
       await this.#waitFor(this.#running, maxWaitMs[freshness]);
       // A program that is known to fail stays so while it is tried again.
       if (this.#last === before && before?.hasFailed !== true) return unfinished;
     }
-    if (this.#last?.sealId !== sealId) return unfinished;
+    if (this.#last?.subject !== subject) return unfinished;
     return this.#last.hasFailed ? failing : undefined;
   }
 
@@ -77,13 +79,18 @@ export class KeyProgramTest {
     return ageMs < (hasFailed ? retryMs : dayMs);
   }
 
-  async #run(sealId: string, attempt: () => Promise<string | undefined>): Promise<void> {
+  async #run(subject: string, attempt: () => Promise<string | undefined>): Promise<void> {
     const { clock, onProgramFailure } = this.#deps;
     const startMs = clock.monotonicMs();
     const cause = await attempt();
     const endedAtMs = clock.monotonicMs();
     if (cause !== undefined) onProgramFailure?.(cause);
-    this.#last = { sealId, hasFailed: cause !== undefined, endedAtMs, tookMs: endedAtMs - startMs };
+    this.#last = {
+      subject,
+      hasFailed: cause !== undefined,
+      endedAtMs,
+      tookMs: endedAtMs - startMs,
+    };
   }
 
   #waitFor(running: Promise<void>, ms: number): Promise<void> {

@@ -15,12 +15,12 @@ import type { Keyring } from "../../crypto/keyring.ts";
 import { createKeyring, openKeyring } from "../../crypto/open-keyring.ts";
 import type { SecretKey } from "../../crypto/secret-key.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
-import type { Problem } from "../../../contract/health/finding.ts";
+import type { Freshness, Problem } from "../../../contract/health/finding.ts";
 import { restartProblem } from "./restart-check.ts";
 import { isKeySourceError, type UnsealKeySource } from "./unseal-key-sources.ts";
 import type { KeyringHolder, KeyStatus } from "../deps.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
-import { KeyProgramTest, type Freshness, type KeyProgramTestDeps } from "./key-program-test.ts";
+import { KeyProgramTest, type KeyProgramTestDeps } from "./key-program-test.ts";
 
 export interface KeyringServiceDeps extends Pick<KeyProgramTestDeps, "onProgramFailure"> {
   readonly group: RaftGroup;
@@ -100,10 +100,12 @@ export class KeyringService implements KeyringHolder, Disposable {
     await this.#working;
   }
 
-  /** Why this node's own sources would not unseal it after a restart, if they would not. */
-  async restartProblem(freshness: Freshness): Promise<Problem | undefined> {
-    const { group, sources } = this.#deps;
-    const record = group.view.keyring();
+  /** Why these sources would not unseal this node after a restart, if they would not. */
+  async tryUnsealing(
+    sources: readonly UnsealKeySource[],
+    freshness: Freshness,
+  ): Promise<Problem | undefined> {
+    const record = this.#deps.group.view.keyring();
     if (record === undefined) return undefined;
     return restartProblem(
       { record, home: this.homeOf(record), sources },

@@ -6,6 +6,7 @@ import type {
   NodeOrder,
   SealState,
 } from "../../../contract/local/node-order.ts";
+import type { Problem } from "../../../contract/health/finding.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import type { KeyringService } from "./keyring-service.ts";
 import { keyFromProof, WrongTries, OperatorRefusal } from "./key-proofs.ts";
@@ -16,6 +17,8 @@ import { quotedCommand } from "../../../contract/commands/remedy.ts";
 export interface OperatorDeps extends Omit<SealChangeDeps, "wrongTries" | "keys"> {
   readonly keys: KeyringService;
   readonly nodeId: NodeId;
+  /** Why the node would not serve after a restart, if it would not. */
+  readonly restartProblem: () => Promise<Problem | undefined>;
 }
 
 export type SealOrder = Exclude<NodeOrder, { readonly kind: "make_administrator" }>;
@@ -57,7 +60,7 @@ export class OperatorService implements Disposable {
       }
       if (order.kind === "unlock") await this.#unlock(order.proof);
       if (order.kind === "confirm_seal") await this.#change.confirm(order.sealId);
-      const restartProblem = await this.#deps.keys.restartProblem("daily");
+      const restartProblem = await this.#deps.restartProblem();
       return { kind: "seal", seal: this.#state(), ...(restartProblem && { restartProblem }) };
     } catch (error) {
       if (error instanceof OperatorRefusal) return { kind: "refused", sentence: error.message };

@@ -1,11 +1,16 @@
 // Whether a node would unseal itself after a restart. A running node does not need its unseal key,
 // so it would not notice that a rekey has made its key file useless.
-import { errorOf, warningOf, type Problem } from "../../../contract/health/finding.ts";
+import {
+  errorOf,
+  warningOf,
+  type Freshness,
+  type Problem,
+} from "../../../contract/health/finding.ts";
 import { KeyringError, type KeyringHome } from "../../crypto/keyring-fields.ts";
 import { openRootKey } from "../../crypto/open-keyring.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import { isKeySourceError, type UnsealKeySource } from "./unseal-key-sources.ts";
-import type { Freshness, KeyProgramTest } from "./key-program-test.ts";
+import type { KeyProgramTest } from "./key-program-test.ts";
 
 const staysSealed = "The node would stay sealed after a restart";
 
@@ -39,7 +44,10 @@ export async function restartProblem(
     );
   }
   const attempt = (): Promise<string | undefined> => tryUnsealing({ ...setting, sources: fitting });
-  if (kind === "command") return programTest.findProblem(record.sealId, freshness, attempt);
+  if (kind === "command") {
+    const subject = JSON.stringify([record.sealId, fitting.map(({ program }) => program)]);
+    return programTest.findProblem(subject, freshness, attempt);
+  }
   if ((await attempt()) === undefined) return undefined;
   const file = fitting[0]?.file ?? "its key file";
   return errorOf(

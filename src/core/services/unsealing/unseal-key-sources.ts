@@ -12,6 +12,8 @@ export interface UnsealKeySource {
   readonly kind: "key_file" | "command";
   /** The path of a key file. */
   readonly file?: string;
+  /** The command line of a key program. */
+  readonly program?: readonly string[];
   /** Fetches an existing seal's key, which the caller then owns. For errors: `isKeySourceError`. */
   readonly fetch: (source: SealSource | undefined, sealedIn?: ClusterId) => Promise<SecretKey>;
   /** Provides the key for a new seal. Throws the same errors as `fetch`. */
@@ -46,6 +48,7 @@ export function commandSource(
 ): UnsealKeySource {
   return {
     kind: "command",
+    program: command.program,
     fetch: async (source, sealedIn) => {
       const wrappedKey = source?.kind === "command" ? source.wrappedKey : new Uint8Array();
       try {

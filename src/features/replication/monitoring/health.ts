@@ -17,12 +17,14 @@ import { durationOf } from "../../../base/time-text.ts";
 import { defaultMaxLagSeconds } from "../../../contract/limits.ts";
 import {
   type Explanation,
+  type FindingKind,
   activeElsewhere,
   assessedPair,
   isBlocking,
   explanationOf,
 } from "../protection/findings.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
+import type { ReportedFinding } from "../../../generated/record-types.ts";
 import { identityHome } from "../identity-source.ts";
 import { knownRegions } from "../known-regions.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
@@ -154,21 +156,65 @@ function stepOf({ region, command }: Explanation["fixes"][number]): string {
   return `In ${region}, ${command.startsWith("holdfast ") ? `run "${command}"` : command}.`;
 }
 
+/** The findings of readiness that follow from a link that fails. */
+const linkKinds: readonly string[] = [
+  "unreachable",
+  "failed_replica",
+  "lagging_replica",
+] satisfies FindingKind[];
+
+/** A difference between two regions, which each finds when it assesses the other. */
+const mutualKinds: readonly string[] = [
+  "clock_differs",
+  "webhook_key_differs",
+] satisfies FindingKind[];
+
+/** A standby's own checks, among them `keys` and `backups`, report the causes of these warnings. */
+const reportedInStandby: readonly string[] = [
+  "target_at_risk",
+  "application_key_without_backup",
+  "backups_missing",
+] satisfies FindingKind[];
+
+/**
+ * Leaves out the warnings whose cause another finding of this region reports. One new key, for
+ * example, lacks a backup in both regions. The check `keys` says so here, and the check `standby`
+ * must repeat neither that nor the other region's own warning.
+ */
+function notReportedElsewhere(
+  finding: ReportedFinding,
+  all: readonly ReportedFinding[],
+): ReportedFinding[] {
+  if (finding.kind === "application_key_without_backup") return [];
+  if (finding.kind !== "target_at_risk") return [finding];
+  const lacksSchedule = all.some(({ kind }) => kind === "backups_missing");
+  const reported = ["keys", "orphans", ...(lacksSchedule ? ["backups"] : [])];
+  // Regions exchange each of these examples as "CHECK: MESSAGE".
+  const repeated = finding.examples.filter((each) =>
+    reported.some((check) => each.startsWith(`${check}: `)),
+  );
+  const count = finding.count - repeated.length;
+  return count > 0 ? [{ ...finding, count }] : [];
+}
+
 /** Uses the background assessment, because a fresh one would read every secret. */
 function readinessProblems(
   { deps, links: { regions = [] }, protection }: LinkEvidence,
   which: "blocking" | "warnings",
 ): Problem[] {
   const isWanted = which === "blocking";
-  return regions.flatMap(({ region = "" }): Problem[] => {
+  return regions.flatMap(({ region = "", trouble }): Problem[] => {
+    const isLinkFailing = trouble !== undefined;
     const { findings: all, secrets = 0 } = protection.recentAssessment(region) ?? {};
     if (!all) return [{ region, ...notChecked(`the leader has not assessed ${region} yet`) }];
-    const found = all.filter((each) => isBlocking(each) === isWanted);
+    const wanted = all.filter((each) => isBlocking(each) === isWanted);
+    const found = wanted.flatMap((each) => notReportedElsewhere(each, all));
     if (found.length === 0 && all.some(({ kind }) => kind === "unreachable")) {
       return [notChecked(`${region} could not be asked`)];
     }
     if (found.length === 0) {
-      const state = isWanted ? "is ready to take over" : "has no warnings from readiness";
+      const warnings = wanted.length === 0 ? "no warnings" : "no further warnings";
+      const state = isWanted ? "is ready to take over" : `has ${warnings} from readiness`;
       return [{ status: "ok", region, message: `${region} ${state}.` }];
     }
     const verdict = isWanted ? `${region} is not ready to take over. ` : "";
@@ -177,7 +223,8 @@ function readinessProblems(
       const { summary, fixes } = explanationOf(kind, pair);
       const steps = fixes.map(stepOf).join(" ");
       const remedy = `${steps} For details, run ${quotedCommand("region readiness", { to: region })}.`;
-      return { region, ...warningOf(`${verdict}${summary}: ${count}.`, remedy) };
+      const repeats = isLinkFailing && linkKinds.includes(kind) ? "replication" : undefined;
+      return { region, repeats, ...warningOf(`${verdict}${summary}: ${count}.`, remedy) };
     });
   });
 }
@@ -200,18 +247,21 @@ function ownProblems(
     ];
   }
   const isWanted = which === "blocking";
-  // This region's other checks already show what `target_at_risk` counts.
   const found = all.filter(
-    (each) => isBlocking(each) === isWanted && each.kind !== "target_at_risk",
+    (each) => isBlocking(each) === isWanted && !reportedInStandby.includes(each.kind),
   );
   if (found.length === 0 && isWanted) {
     return [{ status: "ok", region, message: `${region} is ready to take over from ${from}.` }];
   }
   const verdict = isWanted ? `${region} is not ready to take over. ` : "";
-  return found.map(({ kind, count }) => {
+  const reverse = protection.recentAssessment(from)?.findings ?? [];
+  return found.map(({ kind, count }): Problem => {
     const { summary } = explanationOf(kind, { from, to: region });
+    const isSeenFromHere = mutualKinds.includes(kind) && reverse.some((each) => each.kind === kind);
     return {
       region,
+      ...(isSeenFromHere && { repeats: isWanted ? "failover" : "standby" }),
+      ...(kind === "target_failing" && { countsErrors: true }),
       ...warningOf(`${verdict}${summary}: ${count}.`, `For the fix, run ${command}.`),
     };
   });

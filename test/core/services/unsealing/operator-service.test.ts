@@ -275,6 +275,7 @@ function operated({ peer, sources = [] }: Choices = {}) {
   };
   const keys = new KeyringService({ ...shared, onTrouble: () => undefined, onFatal: fail });
   const operator = new OperatorService({
+    restartProblem: () => keys.tryUnsealing(shared.sources, "daily"),
     ...shared,
     keys,
     nodeId: nodeId("n1"),

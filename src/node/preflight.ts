@@ -4,14 +4,14 @@ import { once } from "node:events";
 import { accessSync, constants, mkdirSync } from "node:fs";
 import { connect, createServer, isIP, type AddressInfo, type Server } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
-import { ConfigurationError } from "../../base/configuration-error.ts";
-import { hostAndPort } from "../../base/host-and-port.ts";
-import { nodeSocketOf } from "../../contract/local/node-order.ts";
-import { peerServerName } from "../../core/consensus/peers/peer-identity.ts";
-import type { ConfigurationFile } from "../config/config.ts";
-import { TemporaryFailure } from "../exit.ts";
-import type { NodeDirectory } from "../config/node-directory.ts";
-import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { ConfigurationError } from "../base/configuration-error.ts";
+import { hostAndPort } from "../base/host-and-port.ts";
+import { nodeSocketOf } from "../contract/local/node-order.ts";
+import { peerServerName } from "../core/consensus/peers/peer-identity.ts";
+import type { ConfigurationFile } from "./config/config.ts";
+import { TemporaryFailure } from "./exit.ts";
+import type { NodeDirectory } from "./config/node-directory.ts";
+import { quotedCommand } from "../contract/commands/remedy.ts";
 
 /** Peers redial a refused connection every 100 ms. */
 const probeMs = 1_000;
@@ -56,6 +56,8 @@ export async function requireFreePorts(
   let warning: string | undefined;
   for (const address of Object.values(listen).filter((each) => each !== undefined)) {
     const server = await bind(address, setting);
+    // A caller that arrives in this moment must not keep the server open.
+    server.on("connection", (socket) => socket.destroy());
     const bound = (server.address() as AddressInfo).address;
     await once(server.close(), "close");
     const { host } = hostAndPort(address);
