@@ -8,6 +8,7 @@ import { nodeUri } from "../../src/core/consensus/peers/peer-identity.ts";
 import { startNode, type RunningNode } from "../../src/node/assembly.ts";
 import { ampleLimits } from "../../cluster/local/ample-limits.ts";
 import { loadConfiguration, type ConfigurationFile } from "../../src/node/config/config.ts";
+import type { NodeHost } from "../../src/node/node-context.ts";
 import { peerAuthority } from "../support/peer-certificates.ts";
 import { folderInMemory } from "../support/temporary-folder.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
@@ -34,7 +35,7 @@ export interface WholeNode extends AsyncDisposable {
   /** Why the node would have stopped, if it would. */
   readonly fatal: { readonly error: unknown };
   /** Stops it, and starts it again over its files as `meanwhile` leaves them. */
-  restart(meanwhile: () => void): Promise<void>;
+  restart(meanwhile: () => void, host?: Partial<NodeHost>): Promise<void>;
   /** Does nothing if it is stopped, as after a restart that failed. */
   stop(): Promise<void>;
 }
@@ -62,11 +63,12 @@ export async function startWholeNode(
     limits,
     rotation,
   });
-  const start = (): Promise<RunningNode> =>
+  const start = (host?: Partial<NodeHost>): Promise<RunningNode> =>
     startNode(
       loadConfiguration(file),
       {
         ...quietHost,
+        ...host,
         onFatal: (error) => {
           fatal.error = error;
         },
@@ -80,10 +82,10 @@ export async function startWholeNode(
     get node() {
       return node;
     },
-    restart: async (meanwhile) => {
+    restart: async (meanwhile, host) => {
       await stop();
       meanwhile();
-      node = await start();
+      node = await start(host);
       stopping = undefined;
     },
     stop,

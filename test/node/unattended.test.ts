@@ -1,6 +1,6 @@
 // What a whole node does by itself, or says, so that it needs no attention.
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { dayMs } from "../../src/core/secrets/limits.ts";
@@ -71,6 +71,15 @@ describe("an unattended node", () => {
     clock.advance(dayMs);
 
     await until("it has run", () => runs() > before);
+  });
+
+  it("writes a managed certificate again when its file is lost", async () => {
+    const file = join(node.folder, "node/tls/server.pem");
+    rmSync(file);
+
+    clock.advance(60_000);
+
+    await until("the file is back", () => existsSync(file));
   });
 
   it("says how long a time its audit log covers", async () => {

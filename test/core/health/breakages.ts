@@ -34,7 +34,7 @@ export class NodeFiles {
     this.write("config.json", JSON.stringify({ ...this.configuration, ...settings }));
   }
 
-  write(name: string, text: string): void {
+  write(name: string, text: string | Buffer): void {
     writeFileSync(this.at(name), text, { mode: 0o600 });
   }
 }

@@ -17,6 +17,8 @@ export interface Site {
   /** What is printed for the check's errors and warnings. Empty if it has none. */
   problems(check: CheckId): Promise<string>;
   holdfast(region: string, words: readonly string[]): Promise<Run>;
+  /** The evidence that a test can set here directly, without breaking what it stands for. */
+  imitatedEvidence?(): readonly unknown[];
 }
 
 /**
@@ -32,17 +34,42 @@ export type Follow = (
 export interface Drill<Where extends Site> {
   readonly check: CheckId;
   readonly when: string;
+  /** Brings the site into a state in which the check finds nothing. */
+  readonly prepare?: (site: Where, test: Context) => unknown;
   readonly cause: (site: Where, test: Context) => unknown;
   /** Includes the steps that `remedy` takes without `follow`. */
   readonly prints: RegExp;
   readonly remedy: (site: Where, follow: Follow) => unknown;
 }
 
+/**
+ * The checks with a drill that sets the evidence, instead of breaking the real thing. Such a drill
+ * would pass for a check that looks at the wrong evidence, so each also needs one on real nodes.
+ */
+export const imitatedChecks: readonly CheckId[] = [
+  "status/quorum",
+  "status/clocks",
+  "status/disk",
+  "status/certificates",
+  "status/versions",
+  "status/backups",
+  "leader/audit",
+  "leader/audit-shipping",
+  "leader/keys",
+  "readiness/upgrade_needed",
+  "readiness/target_not_checked",
+  "readiness/target_failing",
+  "readiness/release_too_old",
+  "readiness/provider_not_allowed",
+  "readiness/sso_redirect_differs",
+  "readiness/console_url_differs",
+];
+
 export function itRuns<Where extends Site>(
   drills: readonly Drill<Where>[],
   siteOf: () => Where,
 ): void {
-  for (const { check, when, cause, prints, remedy } of drills) {
+  for (const { check, when, prepare, cause, prints, remedy } of drills) {
     it(`${check} reports ${when}, and its remedy works`, async function () {
       const site = siteOf();
       let printed = "";
@@ -52,8 +79,13 @@ export function itRuns<Where extends Site>(
           () => `expected ${String(expected)}, and found "${printed}"`,
         );
 
+      await prepare?.(site, this);
       await until(/^$/);
+      const before = site.imitatedEvidence?.();
       await cause(site, this);
+      if (!imitatedChecks.includes(check)) {
+        assert.deepEqual(site.imitatedEvidence?.(), before, "add the check to imitatedChecks");
+      }
       await until(prints);
       await remedy(site, follower(site, printed));
       await until(/^$/);

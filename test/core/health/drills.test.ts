@@ -1,27 +1,15 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { healthChecks } from "../../../src/contract/health/checks.ts";
+import { runHoldfast } from "../../cli/run-holdfast.ts";
+import { closedPort } from "../../support/private-server.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
-import { itRuns } from "./drill.ts";
+import { commandRows } from "./command-evidence.ts";
+import { findingsOf, itRuns } from "./drill.ts";
 import { nodeDrills, NodeSite } from "./node-drills.ts";
-import { runningDrills } from "./running-drills.ts";
 import { keyDrills } from "./key-drills.ts";
 import { simulatedDrills } from "./simulated-drills.ts";
+import { wholeNodeDrills, WholeNodeSite } from "./whole-node-drills.ts";
 import { SimulatedSite } from "./simulated-site.ts";
-
-describe("the list of health checks", () => {
-  it("has a drill for each check", () => {
-    const drilled = new Set<string>(
-      [...nodeDrills, ...simulatedDrills, ...keyDrills, ...runningDrills].map(({ check }) => check),
-    );
-
-    const without = Object.entries(healthChecks)
-      .flatMap(([group, checks]) => Object.keys(checks).map((check) => `${group}/${check}`))
-      .filter((check) => !drilled.has(check));
-
-    assert.deepEqual(without, []);
-  });
-});
 
 describe("in regions in process", () => {
   let site: SimulatedSite;
@@ -46,4 +34,33 @@ describe("on a node that is not running", () => {
   afterEach(() => folder[Symbol.asyncDispose]());
 
   itRuns(nodeDrills, () => site);
+});
+
+describe("on a whole node", () => {
+  let site: WholeNodeSite;
+
+  beforeEach(async () => {
+    site = await WholeNodeSite.start();
+  });
+
+  afterEach(() => site[Symbol.asyncDispose]());
+
+  itRuns(wholeNodeDrills, () => site);
+});
+
+describe("a check of the command without its evidence", () => {
+  for (const [check, [when, argumentsFor]] of Object.entries(commandRows)) {
+    it(`${check} does not say ok when ${when}`, async () => {
+      await using folder = await temporaryFolder();
+      const site = new NodeSite(folder.path);
+      await site.write();
+      const environment = { HOLDFAST_ENDPOINT: `127.0.0.1:${closedPort}`, HOLDFAST_TOKEN: "hft_x" };
+
+      const doctor = runHoldfast(["doctor", "-o", "json", ...argumentsFor(site)], { environment });
+
+      const findings = await findingsOf(doctor);
+      assert.ok(findings.some(({ status }) => status !== "ok"));
+      assert.ok(!findings.some((each) => each.check === check && each.status === "ok"));
+    });
+  }
 });

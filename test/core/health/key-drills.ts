@@ -87,6 +87,13 @@ export const keyDrills: readonly Drill<SimulatedSite>[] = [
     remedy: (_site, follow) => follow("key disable", { KEY: keyId }),
   },
   {
+    check: "readiness/target_at_risk",
+    when: "a used key that the other region has in no backup",
+    cause: useKey,
+    prints: /^ {2}keys: /m,
+    remedy: backUp,
+  },
+  {
     check: "readiness/application_key_unusable",
     when: "a used key that is disabled in the other region",
     cause: async (site) => {

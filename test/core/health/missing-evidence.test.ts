@@ -21,11 +21,9 @@ import { RegionUnreachable } from "../../../src/features/replication/region-wire
 import type { HealthFinding } from "../../../src/generated/public-contract.ts";
 import { loadConfiguration } from "../../../src/node/config/config.ts";
 import { checkNode } from "../../../src/node/doctor/check-node.ts";
-import { runHoldfast } from "../../cli/run-holdfast.ts";
 import { to } from "../../features/replication/protected-fleet.ts";
-import { closedPort } from "../../support/private-server.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
-import { findingsOf } from "./drill.ts";
+import { commandRows, type ByCommand } from "./command-evidence.ts";
 import { NodeSite } from "./node-drills.ts";
 import { release } from "./simulated-drills.ts";
 import { SimulatedSite } from "./simulated-site.ts";
@@ -51,6 +49,7 @@ const noReport: RegionLoss = [
   "a member sends no report",
   ({ america }) => (america.machine.reporting = []),
 ];
+const untriedStart = ownReport("a member has not tried its next start", { nextStart: undefined });
 const noLeader: RegionLoss = [
   "there is no leader",
   ({ america }) => (america.machine.hasLeader = false),
@@ -84,10 +83,15 @@ const regionRows: Readonly<Record<CheckOf<"status" | "leader">, readonly RegionL
   seal: [memberDown, secondMember("a member does not report its seal", { sealed: undefined })],
   clocks: [memberDown, secondMember("a member reports no time", { clockSkewMs: undefined })],
   disk: [memberDown, secondMember("a member does not report its disk", { lowSpace: undefined })],
-  certificates: [secondMember("a member reports no expiry", { certificateExpiresAt: undefined })],
+  certificates: [
+    noReport,
+    untriedStart,
+    secondMember("a member reports no expiry", { certificateExpiresAt: undefined }),
+  ],
   versions: [memberDown],
   backups: [["no backup is known", ({ america }) => (america.machine.backup = {})]],
   hold: [noLeader],
+  restart: [noReport, untriedStart],
   unsealing: [noReport],
   audit: [noReport],
   "audit-shipping": [noReport, ownReport("a report omits it", { auditShipping: undefined })],
@@ -196,16 +200,6 @@ const nodeRows: Readonly<Record<Exclude<CheckOf<"node">, ByCommand>, Loss<NodeSi
   ],
 };
 
-type ByCommand = "configuration" | "node" | "connection" | "credentials";
-
-/** These are judged by the command itself. Each row gives the arguments of `doctor`. */
-const commandRows: Readonly<Record<ByCommand, readonly [string, (site: NodeSite) => string[]]>> = {
-  configuration: ["the file is missing", (site) => ["--config", site.at("missing.json")]],
-  node: ["the node is stopped", (site) => ["--config", site.at("config.json")]],
-  connection: ["no node responds", () => []],
-  credentials: ["no node responds", () => []],
-};
-
 describe("a health check without its evidence", () => {
   it("has a row here, whichever check it is", () => {
     const covered = {
@@ -213,7 +207,7 @@ describe("a health check without its evidence", () => {
       leader: regionRows,
       readiness: readinessRows,
       node: { ...nodeRows, ...commandRows },
-      // These are the last tests of this file.
+      // The last two are tested below. `commandRows` start processes, so drills.test.ts runs them.
       client: { ...commandRows, environments: true, shares: true },
     };
 
@@ -238,25 +232,31 @@ describe("a health check without its evidence", () => {
     (await region.call("CheckHealth", {})).findings as readonly HealthFinding[];
 
   /** As `doctor` and the console combine the status with the leader's findings. */
-  async function statusesOf(name: string, { america }: SimulatedSite): Promise<string[]> {
+  async function statusesIn({ america }: SimulatedSite): Promise<(name: string) => string[]> {
     const status = america.health.status();
     const served = healthObstacle(status) ?? (await leaderFindings(america));
     const findings = regionFindings(surveyFrom(status), served, america.parts.clock.now());
-    return findings.filter(({ check }) => check === name).map((each) => each.status);
+    return (name) => findings.filter(({ check }) => check === name).map((each) => each.status);
   }
 
-  for (const [check, losses] of Object.entries(regionRows)) {
-    for (const [when, cause] of losses) {
-      it(`${check} does not say ok when ${when}`, async () => {
-        const site = await openRegions();
-        assert.deepEqual(await statusesOf(check, site), ["ok"]);
+  // Opening the regions takes most of the time, so the checks that share a loss share a test.
+  for (const loss of new Set(Object.values(regionRows).flat())) {
+    const [when, cause] = loss;
+    const checks = Object.entries(regionRows).flatMap(([check, losses]) =>
+      losses.includes(loss) ? [check] : [],
+    );
+    it(`is not ok when ${when}: ${checks.join(", ")}`, async () => {
+      const site = await openRegions();
+      const before = await statusesIn(site);
 
-        await cause(site);
+      await cause(site);
 
-        const statuses = await statusesOf(check, site);
-        assert.ok(statuses.length > 0 && !statuses.includes("ok"), statuses.join());
-      });
-    }
+      const after = await statusesIn(site);
+      for (const check of checks) {
+        assert.deepEqual(before(check), ["ok"], check);
+        assert.ok(after(check).length > 0 && !after(check).includes("ok"), check);
+      }
+    });
   }
 
   it("says not checked for a check that the leader's release lacks", async () => {
@@ -318,7 +318,7 @@ describe("a health check without its evidence", () => {
       keyProgram("cat")(site);
       const statuses = async () => {
         const file = site.at("config.json");
-        const { findings } = await checkNode(file, loadConfiguration(file), systemClock.now());
+        const { findings } = await checkNode(loadConfiguration(file), systemClock.now());
         return findings.filter((each) => each.check === check).map(({ status }) => status);
       };
       assert.deepEqual(await statuses(), ["ok"]);
@@ -328,21 +328,6 @@ describe("a health check without its evidence", () => {
       const found = await statuses();
       site.neighbour.close();
       assert.ok(found.length > 0 && !found.includes("ok"), found.join());
-    });
-  }
-
-  for (const [check, [when, argumentsFor]] of Object.entries(commandRows)) {
-    it(`${check} does not say ok when ${when}`, async () => {
-      await using folder = await temporaryFolder();
-      const site = new NodeSite(folder.path);
-      await site.write();
-      const environment = { HOLDFAST_ENDPOINT: `127.0.0.1:${closedPort}`, HOLDFAST_TOKEN: "hft_x" };
-
-      const doctor = runHoldfast(["doctor", "-o", "json", ...argumentsFor(site)], { environment });
-
-      const findings = await findingsOf(doctor);
-      assert.ok(findings.some(({ status }) => status !== "ok"));
-      assert.ok(!findings.some((each) => each.check === check && each.status === "ok"));
     });
   }
 

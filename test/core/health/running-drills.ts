@@ -28,6 +28,7 @@ function backUp(side: Side): Step {
 let keys = 0;
 const newKey = ({ dataDir }: RunningNode): string => `${dataDir}-${keys}.key`;
 const ownKey = ({ dataDir }: RunningNode): string => join(dataDir, "unseal.key");
+const configOf = ({ dataDir }: RunningNode): string => join(dataDir, "config.json");
 
 export function rekey(side: Side): Step {
   return async (site) => {
@@ -49,6 +50,7 @@ export function copyKey(side: Side): Step {
 
 const staysSealed = /would stay sealed.* Copy the current unseal key to \S+\/unseal\.key/;
 const sso = { console: { sso: [{ provider: "okta" }] } };
+const consoleUrl = "https://secrets.test";
 const limits = { limits: { requestsPerSecond: { getSecretValue: 20_000 } } };
 
 /** An operator's own certificate, which also covers the node's address. */
@@ -242,6 +244,40 @@ export const runningDrills: readonly Drill<RunningSite>[] = [
     remedy: restart("europe", "--host-name", "us.test"),
   },
   {
+    check: "readiness/console_url_differs",
+    when: "a console that only this region serves under the shared name",
+    prepare: configure("america", { console: {} }),
+    cause: configure("america", { console: { url: consoleUrl } }),
+    prints: /^ {2}https:\/\/secrets\.test$[^]*in eu-west-1: .* URL in console\.url/m,
+    remedy: configure("europe", { console: { url: consoleUrl } }),
+  },
+  {
+    check: "readiness/sso_redirect_differs",
+    when: "a console URL to which single sign-on returns only in this region",
+    prepare: configure("america", { console: { ...sso.console, url: consoleUrl } }),
+    cause: configure("europe", sso),
+    prints: /^ {2}https:\/\/secrets\.test$[^]*in eu-west-1: .* URL in console\.url/m,
+    remedy: configure("europe", { console: { ...sso.console, url: consoleUrl } }),
+  },
+  {
+    check: "readiness/provider_not_allowed",
+    when: "an identity provider that only this region may call",
+    cause: async (site) => {
+      using client = site.client();
+      const issuer = "https://localhost:1";
+      await site.america.restart([], { outbound: { identityProviderHosts: ["localhost"] } });
+      await client.putIdentityProvider({
+        provider: "provider/pods",
+        issuer,
+        audience: "a",
+        keysUrl: issuer,
+      });
+      await site.europe.restart([], { outbound: { identityProviderHosts: ["127.0.0.2"] } });
+    },
+    prints: /^ {2}provider\/pods: localhost$[^]*HOST in outbound\.identityProviderHosts/m,
+    remedy: configure("europe", { outbound: { identityProviderHosts: ["localhost"] } }),
+  },
+  {
     check: "readiness/certificate_name_missing",
     when: "a certificate without the shared name",
     cause: (site) => certify(site, "us.test"),
@@ -257,5 +293,25 @@ export const runningDrills: readonly Drill<RunningSite>[] = [
     },
     prints: /^error: us-east-1-n2 does not respond.* Start it/,
     remedy: ({ learner }) => learner.restart(),
+  },
+  {
+    check: "leader/restart",
+    when: "another member's configuration that no longer loads",
+    cause: ({ learner }) => {
+      copyFileSync(configOf(learner), `${configOf(learner)}.good`);
+      writeFileSync(configOf(learner), "{");
+    },
+    prints: /^error: us-east-1-n2: The node would not start again\. \S+ is not JSON/,
+    remedy: ({ learner }) => {
+      copyFileSync(`${configOf(learner)}.good`, configOf(learner));
+    },
+  },
+  {
+    check: "status/quorum",
+    when: "a voter that is down",
+    prepare: (site) => site.addVoters(),
+    cause: ({ voters }) => voters[0].stop(),
+    prints: /^warning: 2 of 3 voters are up.* Bring the others back/,
+    remedy: ({ voters }) => voters[0].restart(),
   },
 ];

@@ -58,6 +58,8 @@ export class RunningSite implements Site, AsyncDisposable {
   readonly europe: RunningNode;
   /** A second node of America, once it has been added. */
   readonly learner: RunningNode;
+  /** Two more voters of America, once they have been added. */
+  readonly voters: readonly [RunningNode, RunningNode];
   readonly folder: string;
   readonly receiver: WebhookReceiver;
   /** Default: that of America's administrator, which both regions accept. */
@@ -70,6 +72,10 @@ export class RunningSite implements Site, AsyncDisposable {
     this.america = new RunningNode(folder.path, 1, "init", "--region", from);
     this.europe = new RunningNode(folder.path, 2, "init", "--region", to);
     this.learner = new RunningNode(folder.path, 3, "join");
+    this.voters = [
+      new RunningNode(folder.path, 4, "join"),
+      new RunningNode(folder.path, 5, "join"),
+    ];
     this.#resources = [receiver, folder];
   }
 
@@ -94,10 +100,18 @@ export class RunningSite implements Site, AsyncDisposable {
     );
   }
 
-  async addLearner(): Promise<void> {
-    const words = ["cluster", "add", `${from}-n2`, "--learner"];
-    const [token = ""] = /\bhf[a-z]_\S+/.exec((await this.holdfast(from, words)).stdout) ?? [];
-    await this.learner.restart([token]);
+  addLearner(): Promise<void> {
+    return this.#add(this.learner, `${from}-n2`, "--learner");
+  }
+
+  async addVoters(): Promise<void> {
+    for (const [at, voter] of this.voters.entries()) await this.#add(voter, `${from}-n${3 + at}`);
+  }
+
+  async #add(node: RunningNode, ...words: readonly string[]): Promise<void> {
+    const { stdout } = await this.holdfast(from, ["cluster", "add", ...words]);
+    const [token = ""] = /\bhf[a-z]_\S+/.exec(stdout) ?? [];
+    await node.restart([token]);
   }
 
   async metrics(): Promise<string> {
@@ -141,7 +155,9 @@ export class RunningSite implements Site, AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([this.america, this.europe, this.learner].map((each) => each.stop()));
+    await Promise.all(
+      [this.america, this.europe, this.learner, ...this.voters].map((each) => each.stop()),
+    );
     for (const each of this.#resources) await each[Symbol.asyncDispose]();
   }
 }

@@ -20,9 +20,11 @@ export class SimulatedSite implements Site {
   readonly regions: ProtectedFleet;
   /** Who runs the commands. Default: the bootstrap administrator. */
   operator: Principal | undefined;
+  readonly #machines: readonly RegionInProcess["machine"][];
 
   private constructor(regions: ProtectedFleet) {
     this.regions = regions;
+    this.#machines = [this.america.machine, this.europe.machine];
   }
 
   /** Without any finding. */
@@ -42,6 +44,13 @@ export class SimulatedSite implements Site {
 
   get europe(): RegionInProcess {
     return this.regions.fleet.region(to);
+  }
+
+  imitatedEvidence(): readonly unknown[] {
+    const machines = this.#machines.map(({ member, others, backup, report, storedTimeAheadMs }) =>
+      structuredClone({ member, others, backup, report, storedTimeAheadMs }),
+    );
+    return [...machines, this.regions.fleet.network];
   }
 
   async keyOf(secretId: string): Promise<string> {

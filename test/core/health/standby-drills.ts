@@ -157,13 +157,6 @@ export const standbyDrills: readonly Drill<SimulatedSite>[] = [
     remedy: ({ europe }) => (europe.machine.member = {}),
   },
   {
-    check: "readiness/target_at_risk",
-    when: "a wrong clock in the other region",
-    cause: ({ europe }) => (europe.machine.member = { clockSkewMs: 30_000 }),
-    prints: /clocks: The clock of eu-west-1-n1 is 30 s ahead.* Correct it/,
-    remedy: ({ europe }) => (europe.machine.member = {}),
-  },
-  {
     check: "readiness/environment_source_missing",
     when: "an included folder without replicas",
     cause: async ({ regions }) => {
