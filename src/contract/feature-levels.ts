@@ -82,6 +82,6 @@ export const since = {
   userCredentials: 19,
   /** The flag of a new version that keeps the due date of its secret's rotation. */
   keptSchedules: 19,
-  /** The names of regions that were lost for good, and what a secret keeps of such a holder. */
+  /** The names of regions that were lost permanently, and what a secret keeps of such a holder. */
   retiredRegions: 19,
 } as const;

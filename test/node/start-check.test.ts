@@ -91,7 +91,7 @@ describe("a member's trial of its next start", () => {
     assert.match(String(problem?.message), /while NODE_EXTRA_CA_CERTS is set/);
   });
 
-  it("does not vouch for certificates or keys while the configuration does not load", async () => {
+  it("does not say ok of certificates or keys while the configuration does not load", async () => {
     site.files.write("config.json", "{");
 
     const found = await findings();
@@ -100,7 +100,7 @@ describe("a member's trial of its next start", () => {
     assert.match(found, /^skipped unsealing /m);
   });
 
-  it("does not vouch for a data directory that it does not run on", async () => {
+  it("does not say ok of a data directory that it does not run on", async () => {
     site.files.configure({ dataDir: "elsewhere" });
 
     assert.match(await findings(), /^warning restart n1: Not checked/);

@@ -1,4 +1,4 @@
-// The primary region is lost for good, and later its survivor too. The operator follows the runbook
+// The primary region is lost permanently, and later its survivor too. The operator follows the runbook
 // on the installed package, while sops and an AWS SDK keep the first region's name throughout.
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -79,7 +79,7 @@ async function follow(
   }
 }
 
-describe("a primary region that is lost for good", () => {
+describe("a primary region that is lost permanently", () => {
   const { machine, pathOf } = useMachines();
 
   async function startRegion(region: string) {

@@ -127,7 +127,7 @@ export const regionErrors = {
   region_retired: error<{ region: string }>(
     invalidState,
     ({ region }) =>
-      `The regions cannot be peered: ${region} was lost for good, and its name now leads to the regions that replaced it. Create the new region under another name. ` +
+      `The regions cannot be peered: ${region} was lost permanently, and its name now leads to the regions that replaced it. Create the new region under another name. ` +
       `To free the name once no client, policy or encrypted file uses it, run ${quotedCommand("region stand-in disable", region)} and ${quotedCommand("region forget", region)} in the active region.`,
   ),
   standby_impossible: error<{ reason: keyof typeof standbyProblems; region: string }>(

@@ -43,7 +43,7 @@ export interface Placement extends DocumentMark {
   readonly retired?: readonly RetiredHolder[];
 }
 
-/** A region that held the secret, and was lost for good. See retired-holders.ts. */
+/** A region that held the secret, and was lost permanently. See retired-holders.ts. */
 export interface RetiredHolder {
   readonly region: string;
   readonly hadSameKey: boolean;

@@ -154,8 +154,10 @@ export async function recoverFrom(
   }
 }
 
-/** The watermark is created first, so if either is missing after a write, data has been lost. */
-/** Checks the files beside the database, and changes nothing. Throws `CorruptionError`. */
+/**
+ * Checks the files beside the database, and changes nothing. The watermark is created first, so if
+ * either it or the database is missing after a write, data has been lost. Throws `CorruptionError`.
+ */
 export function requireIntactMarkers(directory: string): void {
   requireTrusted(directory);
   const watermarkPath = join(directory, "floor");

@@ -61,7 +61,7 @@ export function lacksFeature(region: string, feature: ReplicatedFeature): Refuse
     owners: "the level own and service tokens",
     protectedEnvironments: "protected environments",
     applicationKeys: "encryption for applications",
-    retiredRegions: "the names of regions that were lost for good",
+    retiredRegions: "the names of regions that were lost permanently",
   };
   return refuseCall("region_lacks_feature", { region, feature: names[feature] });
 }

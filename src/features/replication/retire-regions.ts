@@ -1,4 +1,4 @@
-// A region that was lost for good leaves only its name. The record of that travels with the
+// A region that was lost permanently leaves only its name. The record of that travels with the
 // identities, and each region that has it drops its own link and replicas.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { since } from "../../contract/feature-levels.ts";

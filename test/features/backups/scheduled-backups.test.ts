@@ -267,7 +267,7 @@ describe("scheduled backups", () => {
       assert.deepEqual(sequences(), [1, 2]);
     });
 
-    it("are read by a new leader, which does not vouch for them before that", async () => {
+    it("are read by a new leader, which does not call them intact before that", async () => {
       await damagedAfterBackup();
       const { schedule, round } = scheduleOn(first);
       assert.equal(schedule.isUnread, true);

@@ -16,7 +16,7 @@ const signed = (principal: Principal, signedFor: string = from): Principal => ({
   signedFor,
 });
 
-describe("a primary region that is lost for good", () => {
+describe("a primary region that is lost permanently", () => {
   let regions: ProtectedFleet;
   let fleet: FleetInProcess;
   let europe: RegionInProcess;

@@ -1,4 +1,4 @@
-// The regions that were lost for good. Every region with these identities stands in for them.
+// The regions that were lost permanently. Every region with these identities stands in for them.
 import type { RetiredRegion } from "../../../generated/record-types.ts";
 import type { RecordReader } from "../../storage/codecs/record-table.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
