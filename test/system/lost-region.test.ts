@@ -1,5 +1,6 @@
-// The primary region is lost permanently, and later its survivor too. The operator follows the runbook
-// on the installed package, while sops and an AWS SDK keep the first region's name throughout.
+// The primary region is lost permanently, and later its survivor too. The operator follows the
+// runbook on the installed package, while sops and an AWS SDK keep the first region's name
+// throughout.
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { Agent } from "node:https";

@@ -1,5 +1,5 @@
-// What a secret keeps of a holder that was lost permanently. Clients and policies go on using the name
-// of that region, so the secret must still be found, and authorized, under it.
+// What a secret keeps of a holder that was lost permanently. Clients and policies go on using the
+// name of that region, so the secret must still be found, and authorized, under it.
 import { regionOf } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { without } from "../../base/objects.ts";

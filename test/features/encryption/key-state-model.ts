@@ -1,10 +1,10 @@
 // The part of the plays with keys that disables, enables, deletes and restores keys in any region.
 // It has keys of its own, because the rest of a play must be able to decrypt at any time.
 //
-// A key that was disabled anywhere, or deleted in the managing region, must end up unusable in every
-// region. Two things excuse that: the key was enabled afterwards in a region where it was disabled,
-// or the disabling was lost with the disks of its region. The regions must agree unless a follower
-// has deleted its own copy, and in any case the key can be enabled again.
+// A key that was disabled anywhere, or deleted in the managing region, must end up unusable in
+// every region. Two things excuse that: the key was enabled afterwards in a region where it was
+// disabled, or the disabling was lost with the disks of its region. The regions must agree unless a
+// follower has deleted its own copy, and in any case the key can be enabled again.
 import assert from "node:assert/strict";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import type { Chance } from "../../simulation/chance.ts";

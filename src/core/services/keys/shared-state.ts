@@ -67,7 +67,7 @@ function managerElsewhere(
   return linked === true && region !== identity.region ? region : undefined;
 }
 
-/** False for a key that is disabled in a follower alone, as after a deletion was cancelled there. */
+/** False for a key that only a follower has disabled, as after it cancelled a deletion. */
 function isRevoked(records: RecordReader, key: Key): boolean {
   const isRecorded = revocationOf(records, key.id)?.count === key.stateCount;
   return key.state === "Disabled" && isDisabledEverywhere(key) && isRecorded;
