@@ -1,7 +1,7 @@
 // The budget of `npm test`. It compares recorded times and reads no clock, so a slow or busy
 // machine gets the same verdict.
 
-const budgetSeconds = 240;
+const budgetSeconds = 120;
 const cores = 2;
 
 /** The record in test/times.json of what precedes the tests in a fresh clone. */

@@ -68,7 +68,7 @@ describe("npm test", () => {
     for (const path of ["", "node_modules/."]) write(`${path}package-lock.json`, '{"packages":{}}');
     const suites = { slow: { slow: [] }, everyLanding: ["landing"], always: [], fast: [] };
     write("test/suites.json", JSON.stringify(suites));
-    times = { [preparation]: 145 };
+    times = { [preparation]: 25 };
     for (const name of ["a", "b", "c"]) {
       add(name, `it("passes", () => { console.log("chatter"); return ${job}; });`, 60);
     }
@@ -89,7 +89,7 @@ describe("npm test", () => {
   });
 
   it("leaves the static checks and the budget to npm run lint, which runs no test", () => {
-    assert.match(run(0, "lint"), /235 of 240 s[^]*\n7 passed, 0 failed\n$/);
+    assert.match(run(0, "lint"), /115 of 120 s[^]*\n7 passed, 0 failed\n$/);
     assertJobs(6);
   });
 
