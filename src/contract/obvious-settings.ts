@@ -81,14 +81,16 @@ export function looksGenerated(word: string): boolean {
 
 /**
  * Rotations and leases generate passwords such as `K-p4Z.c9R_w2...`, whose punctuation may leave no
- * long run of letters and digits. They have two characters of each class (new-password.ts in the
- * rotation feature). So has the name `Acme-Shop_EU-2024.v12`, but that consists of plain words.
+ * long run of letters and digits. They have two characters of each class, and often switch between
+ * the classes. A name such as `Standard_D16ds_v5` has a word, or seldom switches.
  */
 function hasFormOfOwnPassword(word: string): boolean {
-  const hasTwo = (kind: RegExp): boolean => (word.match(kind)?.length ?? 0) >= 2;
-  if (!/^[\w.-]+$/.test(word) || ![/[A-Z]/g, /[a-z]/g, /\d/g].every(hasTwo)) return false;
-  // A name may have a longer number than a plain word does, such as a year.
-  return !isPlainWords(snakeCase(word).replaceAll(/\d+/g, "0"));
+  const count = (kind: RegExp): number => word.match(kind)?.length ?? 0;
+  if (!/^[\w.-]+$/.test(word) || /[a-z]{5}/.test(word)) return false;
+  const switches = count(/[a-z](?=[A-Z\d])|[A-Z](?=\d)|\d(?=[A-Za-z])/g);
+  return (
+    [/[A-Z]/g, /[a-z]/g, /\d/g].every((kind) => count(kind) >= 2) && switches * 6 > word.length
+  );
 }
 
 export function isHostName(word: string): boolean {

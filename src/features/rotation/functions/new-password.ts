@@ -6,6 +6,7 @@ import { findingsOf, inFourSteps } from "./four-steps.ts";
 import { withStrings } from "../../../base/json-object.ts";
 import { membersIfAny, textAt, type SecretMembers } from "./login.ts";
 import { misconfigured, type CheckCall } from "./rotation-function.ts";
+import { looksGenerated } from "../../../contract/obvious-settings.ts";
 
 export interface PasswordRules {
   /** Length of new passwords, where the default of 32 is too long. */
@@ -85,15 +86,20 @@ async function newPassword(
     excludeNumbers: !/\d/.test(allowed),
     excludePunctuation: !/[^a-z\d]/i.test(allowed),
   };
-  let password = await secrets.getRandomPassword(request);
-  for (let attempt = 1; attempt < maxDraws && !isWidelyAccepted(password, allowed); attempt += 1) {
-    password = await secrets.getRandomPassword(request);
+  // The searches for copies find a password inside a file only if it looks generated.
+  const rank = (each: string): number =>
+    2 * Number(isWidelyAccepted(each, allowed)) + Number(looksGenerated(each));
+  let best = await secrets.getRandomPassword(request);
+  for (let draw = 1; draw < maxDraws && rank(best) < highestRank; draw += 1) {
+    const password = await secrets.getRandomPassword(request);
+    if (rank(password) > rank(best)) best = password;
   }
-  return password;
+  return best;
 }
 
-/** More than half of all default passwords qualify. A short one may not, and is used anyway. */
-const maxDraws = 32;
+const highestRank = 3;
+/** Most passwords of the usual length qualify. A short one may not, and is used anyway. */
+const maxDraws = 128;
 
 /**
  * Oracle's verify functions and common MySQL policies demand two characters of each class, and
