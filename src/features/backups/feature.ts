@@ -10,7 +10,7 @@ import {
   backupMetrics,
   backupStatusOf,
 } from "./scheduled-backups.ts";
-import { notCheckedYet } from "../../contract/health/finding.ts";
+import { notCheckedYet, warningOf } from "../../contract/health/finding.ts";
 import { openStore } from "./open-store.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
 
@@ -22,6 +22,10 @@ interface Node extends NodeParts<{ readonly backup?: BackupSettings | undefined 
 const requirements: RequirementTable<"CreateBackup"> = { CreateBackup: () => [toBackUp] };
 
 const unread = notCheckedYet("the leader has not finished reading the newest backup");
+const outdated = warningOf(
+  "The newest backup opens only with the previous unseal key.",
+  "Keep that key. The leader is taking another backup.",
+);
 
 export const backups = defineFeature({
   name: "backups",
@@ -55,7 +59,10 @@ export const backups = defineFeature({
       },
       checks: async () => ({
         backups: [
-          [schedule?.isUnread ? unread : undefined],
+          [
+            schedule?.isUnread ? unread : undefined,
+            schedule?.needsPreviousKey ? outdated : undefined,
+          ],
           "The newest backup reads back.",
         ] as const,
       }),

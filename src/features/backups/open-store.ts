@@ -1,7 +1,7 @@
 // Opens the backup store for a destination, and reads and verifies a backup.
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { mkdir, open, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { ChunkReader } from "../../core/storage/backups/backup-reader.ts";
 import { checkBackup } from "../../core/storage/backups/backup-reader.ts";
@@ -9,6 +9,8 @@ import { parseS3Url } from "../../core/storage/backups/s3-url.ts";
 import type { SnapshotRow } from "../../core/storage/snapshots/snapshot-rows.ts";
 import type { BackupStore } from "./backup-store.ts";
 import { resolveS3Access, S3Store, type S3Settings } from "./s3-store.ts";
+import { rowKindOf } from "../../core/storage/codecs/keys.ts";
+import { decodeKeyring } from "../../core/storage/codecs/row-codec.ts";
 
 /** Reads the credentials again each time, so they can be rotated. Throws `StoreError`. */
 export async function openStore(
@@ -24,6 +26,8 @@ export type CheckedBytes = Awaited<ReturnType<typeof checkBackup>> & {
   readonly sizeBytes: number;
   /** Of the whole file, in hex. */
   readonly sha256: string;
+  /** Identifies the unseal key that opens the backup. */
+  readonly sealId: string | undefined;
 };
 
 /** Reads a whole backup and checks every byte. Throws `BackupError`, and what `chunks` does. */
@@ -41,8 +45,12 @@ export async function checkChunks(
     }
   }
   await using source = new ChunkReader(measured());
-  const checked = await checkBackup(source, onRow);
-  return { ...checked, sizeBytes, sha256: hash.digest("hex") };
+  let sealId: string | undefined;
+  const checked = await checkBackup(source, (row) => {
+    if (rowKindOf(row.key) === "keyring") ({ sealId } = decodeKeyring(row.payload));
+    onRow?.(row);
+  });
+  return { ...checked, sealId, sizeBytes, sha256: hash.digest("hex") };
 }
 
 // Backups in a directory. A file is written as NAME.partial, synced, and then renamed.
@@ -76,6 +84,8 @@ export function directoryStore(directory: string, signal?: AbortSignal): BackupS
     },
     read: (name) => createReadStream(locationOf(name), { signal }),
     list: () => readdir(directory),
+    sizeOf: async (name) =>
+      (await readdir(directory)).includes(name) ? (await stat(locationOf(name))).size : undefined,
     folders: async () => {
       const entries = await readdir(directory, { withFileTypes: true });
       return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);

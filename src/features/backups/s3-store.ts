@@ -78,7 +78,11 @@ export class S3Store implements BackupStore {
   }
 
   async list(): Promise<readonly string[]> {
-    return (await this.#listing()).names;
+    return [...(await this.#listing()).sizes.keys()];
+  }
+
+  async sizeOf(name: string): Promise<number | undefined> {
+    return (await this.#listing()).sizes.get(name);
   }
 
   async folders(): Promise<readonly string[]> {
@@ -99,21 +103,22 @@ export class S3Store implements BackupStore {
     }
   }
 
-  async #listing(): Promise<{ names: string[]; folders: string[] }> {
+  async #listing(): Promise<{ sizes: Map<string, number | undefined>; folders: string[] }> {
     const s3 = await this.#client();
     const request = { Bucket: this.#bucket, Prefix: this.#prefix, Delimiter: "/" };
     const start = this.#prefix.length;
-    const [names, folders]: [string[], string[]] = [[], []];
+    const sizes = new Map<string, number | undefined>();
+    const folders: string[] = [];
     let token: string | undefined;
     for (let count = 0; count < maxPages; count += 1) {
       const page = await s3
         .listObjectsV2({ ...request, ContinuationToken: token })
         .catch((cause: unknown) => this.#failListing(cause));
       const { Contents = [], CommonPrefixes = [], NextContinuationToken = "" } = page;
-      names.push(...Contents.map(({ Key = "" }) => Key.slice(start)));
+      for (const { Key = "", Size } of Contents) sizes.set(Key.slice(start), Size);
       folders.push(...CommonPrefixes.map(({ Prefix = "" }) => Prefix.slice(start, -1)));
       token = NextContinuationToken;
-      if (token === "") return { names, folders };
+      if (token === "") return { sizes, folders };
     }
     throw new StoreError(`${this.locationOf("")} holds more than a million objects`);
   }

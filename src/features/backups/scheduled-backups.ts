@@ -6,8 +6,9 @@
 // A leader that finds a recorded name verifies that file before it writes another. A change of
 // leader therefore neither skips an interval nor takes a second backup in it.
 //
-// The newest backup counts as verified only for as long as it reads back. The leader looks for its
-// name every ten minutes, and reads all of it after an election, daily, and when `doctor` asks.
+// The newest backup counts as verified only for as long as it reads back. The leader checks its
+// size every ten minutes, and reads all of it after an election, daily, and when `doctor` asks. A
+// backup from before a rekey needs the previous unseal key, so the leader takes another.
 import { basename } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { backoffMs } from "../../base/backoff.ts";
@@ -48,6 +49,9 @@ import { backupTables } from "./tables.ts";
 import type { BackupSettings } from "./settings.ts";
 import { type Scan, type Condition, isoTime } from "../../core/services/conditions.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { putFollowUp } from "../../core/services/follow-ups.ts";
+import { supports } from "../../core/machine/feature-level.ts";
+import { withoutPeriod } from "../../contract/health/finding.ts";
 
 interface ScheduledBackupsDeps extends ServiceJobDeps {
   readonly settings: BackupSettings;
@@ -68,13 +72,20 @@ interface Reading {
   readonly location: string;
   readonly endedAtMs: number;
   readonly tookMs: number;
+  readonly sealId: string | undefined;
+}
+
+/** Why a backup is certainly of no use. */
+interface Loss {
+  readonly reason: string;
+  readonly isDamaged: boolean;
 }
 
 const retry = { firstMs: 5_000, mostMs: 300_000 };
 /** If removing this many backups frees too little, something else is filling the destination. */
 const maxEvictions = 3;
 const listEveryMs = 600_000;
-/** Any principal may run `doctor`, so a larger backup is read only daily. */
+/** Any principal may run `doctor`, so it only compares the size of a larger backup. */
 const maxRecheckedBytes = 64 * 1_048_576;
 const recheckWaitMs = 3_000;
 const maxWaiting = 100;
@@ -89,7 +100,7 @@ export class ScheduledBackups {
   #listAtMs = 0;
   #reading: Reading | undefined;
   #wasUnreachable = false;
-  /** Those who wait for the end of a round that has not begun. */
+  /** The callers of `recheck`, who wait for the next round to finish. */
   readonly #waiting: (() => void)[] = [];
 
   constructor(deps: ScheduledBackupsDeps) {
@@ -118,12 +129,13 @@ export class ScheduledBackups {
   /** Reads the newest backup now, and replaces it if it is damaged. Waits only for a moment. */
   async recheck(): Promise<void> {
     const { services, later } = this.#deps;
-    const { verified } = this.#schedule();
-    if (!this.#job.mayGoOn() || !verified || verified.sizeBytes > maxRecheckedBytes) return;
-    // However often callers ask, the leader spends at most a tenth of its time on this.
+    const { verified, failure } = this.#schedule();
+    if (!this.#job.mayGoOn() || !verified) return;
+    // However often callers ask, the leader spends at most a tenth of its time on reading.
     const { endedAtMs = -Infinity, tookMs = 0 } = this.#readingOf(verified) ?? {};
-    if (services.clock.monotonicMs() - endedAtMs < 10 * tookMs) return;
-    this.#reading = undefined;
+    const isRested = services.clock.monotonicMs() - endedAtMs >= 10 * tookMs;
+    if (isRested && verified.sizeBytes <= maxRecheckedBytes) this.#reading = undefined;
+    else if (!failure?.consecutive) this.#listAtMs = 0;
     this.#job.wake(0);
     let cancel = (): void => undefined;
     await new Promise<void>((resolve) => {
@@ -138,6 +150,13 @@ export class ScheduledBackups {
   get isUnread(): boolean {
     const { verified, failure } = this.#schedule();
     return verified !== undefined && !failure?.consecutive && !this.#readingOf(verified);
+  }
+
+  /** Whether the newest backup opens only with an unseal key that the region has replaced. */
+  get needsPreviousKey(): boolean {
+    const { verified } = this.#schedule();
+    const sealId = verified && this.#readingOf(verified)?.sealId;
+    return sealId !== undefined && sealId !== this.#deps.services.group.view.keyring()?.sealId;
   }
 
   async close(): Promise<void> {
@@ -173,13 +192,14 @@ export class ScheduledBackups {
     const nowMs = services.clock.monotonicMs();
     const isReadDue = nowMs - (this.#readingOf(verified)?.endedAtMs ?? -Infinity) >= dayMs;
     // While attempts fail, the destination is tried no more often than it is listed.
-    if (nowMs < this.#listAtMs && (!isReadDue || failure?.consecutive)) return true;
+    const isUrgent = (isReadDue || this.needsPreviousKey) && !failure?.consecutive;
+    if (nowMs < this.#listAtMs && !isUrgent) return true;
     this.#listAtMs = nowMs + listEveryMs;
     const { signal } = (this.#attempt = new AbortController());
     const address = verified.location;
-    let loss: string | undefined;
+    let loss: Loss | undefined;
     try {
-      loss = await this.#findLoss(verified, isReadDue ? "content" : "name", signal);
+      loss = await this.#findLoss(verified, isReadDue ? "content" : "size", signal);
     } catch (error) {
       if (signal.aborted) return true;
       this.#wasUnreachable = true;
@@ -192,44 +212,61 @@ export class ScheduledBackups {
     // Only a successful attempt ends the failure that an outage of the destination has caused.
     const isRetryDue = this.#wasUnreachable && Boolean(failure?.consecutive);
     this.#wasUnreachable = false;
-    if (loss === undefined) return !isRetryDue;
-    log.warn("The last verified backup is lost, so another is taken", { address, reason: loss });
+    if (loss === undefined) return !isRetryDue && !this.needsPreviousKey;
+    const { reason, isDamaged } = loss;
+    log.warn("The last verified backup is lost, so another is taken", { address, reason });
+    if (isDamaged) await this.#noteDamage(address, reason);
     await this.#record({ verified: undefined });
     return false;
   }
 
-  /** Why the backup is certainly of no use, if it is. Throws if the destination fails. */
+  /** Without a follow-up, a disk that damages every backup would always look healthy. */
+  async #noteDamage(address: string, reason: string): Promise<void> {
+    if (!supports(this.#deps.services.group.view, "followUps")) return;
+    await changeRecords(jobCall(this.#deps), (records) => {
+      putFollowUp(records, "damaged-backup", {
+        message: `The backup ${address} was damaged after it was verified: ${withoutPeriod(reason)}.`,
+        remedy: "The leader takes another. Find out what damaged the file, and remove it.",
+      });
+    });
+  }
+
+  /** Throws if the destination fails. */
   async #findLoss(
     verified: VerifiedBackup,
-    depth: "name" | "content",
+    depth: "size" | "content",
     signal: AbortSignal,
-  ): Promise<string | undefined> {
+  ): Promise<Loss | undefined> {
     const { settings, services, identity, openStore } = this.#deps;
     const startMs = services.clock.monotonicMs();
     const store = await openStore(settings, signal);
     const name = basename(verified.location);
-    if (!(await store.list()).includes(name)) return "the destination no longer has it";
-    if (depth === "name") return undefined;
+    const size = await store.sizeOf(name);
+    if (size === undefined) return { reason: "the destination no longer has it", isDamaged: false };
+    if (size !== verified.sizeBytes) {
+      return { reason: `it has ${size} bytes instead of ${verified.sizeBytes}`, isDamaged: true };
+    }
+    if (depth === "size") return undefined;
     try {
-      const { header } = await checkChunks(store.read(name));
+      const { header, sealId } = await checkChunks(store.read(name));
       if (header.clusterId !== identity.clusterId || header.createdAt !== verified.createdAt) {
-        return "its file holds another backup";
+        return { reason: "its file holds another backup", isDamaged: true };
       }
+      this.#noteReading(verified.location, sealId, startMs);
+      return undefined;
     } catch (error) {
-      if (error instanceof BackupError) return error.message;
+      if (error instanceof BackupError) return { reason: error.message, isDamaged: true };
       throw error;
     }
-    this.#noteReading(verified.location, startMs);
-    return undefined;
   }
 
   #readingOf({ location }: VerifiedBackup): Reading | undefined {
     return this.#reading?.location === location ? this.#reading : undefined;
   }
 
-  #noteReading(location: string, startMs: number): void {
+  #noteReading(location: string, sealId: string | undefined, startMs: number): void {
     const endedAtMs = this.#deps.services.clock.monotonicMs();
-    this.#reading = { location, endedAtMs, tookMs: endedAtMs - startMs };
+    this.#reading = { location, sealId, endedAtMs, tookMs: endedAtMs - startMs };
     this.#listAtMs = endedAtMs + listEveryMs;
   }
 
@@ -315,7 +352,7 @@ export class ScheduledBackups {
     const { sizeBytes, sha256, header } = backup;
     const verified = { location, createdAt: header.createdAt, sizeBytes };
     await this.#record({ pendingName: undefined, verified });
-    this.#noteReading(location, this.#deps.services.clock.monotonicMs());
+    this.#noteReading(location, backup.sealId, this.#deps.services.clock.monotonicMs());
     this.#deps.services.trail.record("StoreBackup", { location, sizeBytes, sha256 });
     this.#deps.log.notice("A scheduled backup is stored and verified", { address: location });
   }

@@ -35,6 +35,10 @@ import { nodeCaller } from "../../../src/core/services/node-caller.ts";
 import type { BackgroundJob } from "../../../src/core/services/background-job.ts";
 import { until } from "../../support/waiting.ts";
 import { isOnHold } from "../../../src/core/storage/recovery-hold.ts";
+import { announceOn } from "../../core/services/announced-members.ts";
+import { keyBytes, keyringRowKey } from "../../../src/core/storage/codecs/keys.ts";
+import { encodeKeyring } from "../../../src/core/storage/codecs/row-codec.ts";
+import { followUpProblems } from "../../../src/core/health/follow-up-check.ts";
 
 const hour = 3_600_000;
 
@@ -44,6 +48,7 @@ describe("scheduled backups", () => {
   let fatal: unknown[];
   let keep: number;
   let every: string;
+  let rows: typeof fewRows;
   /** Replaces methods of the real store. */
   let faults: (store: BackupStore) => Partial<BackupStore>;
 
@@ -57,6 +62,7 @@ describe("scheduled backups", () => {
     faults = () => ({});
     keep = 2;
     every = "1h";
+    rows = fewRows;
   });
 
   afterEach(async () => {
@@ -81,7 +87,7 @@ describe("scheduled backups", () => {
       group: parts.group,
       identity,
       openSnapshot: () => ({
-        ...sourceOf(fewRows),
+        ...sourceOf(rows),
         [Symbol.asyncDispose]: () => Promise.resolve(),
       }),
       authorize: () => undefined,
@@ -253,9 +259,29 @@ describe("scheduled backups", () => {
       first.clock.advance(7 * day - (first.clock.now() % (7 * day)));
       const running = scheduleOn(first);
       await running.round();
-      truncateSync(join(folder.path, files()[0] ?? ""), 100);
+      const file = join(folder.path, files()[0] ?? "");
+      writeFileSync(file, readFileSync(file).fill(0, 100));
       return running;
     }
+
+    it("are noticed by their size without a reading, if they were cut", async () => {
+      const { round } = await damagedAfterBackup();
+      truncateSync(join(folder.path, files()[0] ?? ""), 100);
+
+      await round(hour);
+
+      assert.deepEqual(sequences(), [1, 2]);
+    });
+
+    it("leave a follow-up, although they are replaced", async () => {
+      await announceOn(first);
+      const { round } = await damagedAfterBackup();
+
+      await round(day);
+
+      const [followUp] = await followUpProblems(first.group.view);
+      assert.match(followUp?.message ?? "", /_0*1\.hfb was damaged after it was verified/);
+    });
 
     it("are read again after a day and no sooner, and then replaced", async () => {
       const { round } = await damagedAfterBackup();
@@ -299,12 +325,30 @@ describe("scheduled backups", () => {
     });
   });
 
+  it("are taken again within the interval if the newest needs another unseal key", async () => {
+    const keyring = first.group.view.keyring() ?? assert.fail();
+    const withSeal = (sealId: string) => [
+      { key: keyBytes(keyringRowKey), payload: encodeKeyring({ ...keyring, sealId }) },
+    ];
+    rows = withSeal("previous");
+    const { schedule, round } = scheduleOn(first);
+    await round();
+    assert.equal(schedule.needsPreviousKey, true);
+
+    rows = withSeal(keyring.sealId);
+    await round();
+    await round();
+
+    assert.deepEqual(sequences(), [1, 2]);
+    assert.equal(schedule.needsPreviousKey, false);
+  });
+
   it("stay verified while their destination is out of reach, and recover soon after", async () => {
     const { round } = scheduleOn(first);
     await round();
     const verifiedAt = status()?.lastVerifiedAt;
     const refuse = () => Promise.reject(new Error("no route"));
-    faults = () => ({ list: refuse, write: refuse });
+    faults = () => ({ sizeOf: refuse, write: refuse });
 
     await round(600_000);
     assert.equal(status()?.failing, true);
