@@ -74,7 +74,7 @@ export function awaitRegions(
   }
   putFollowUp(records, relinkId, {
     message: `Since its recovery, this region has not caught up with ${regions.join(", ")}. It may serve replaced or deleted secrets, and starts no scheduled rotation of those that it replicates there.`,
-    remedy: `Link them again: run ${quotedCommand("region invite")} there, and ${quotedCommand("region join")} here. If one is lost for good, run ${quotedCommand("region forget")}.`,
+    remedy: `Link them again with the commands that ${quotedCommand("region status")} prints there. If one is lost permanently, run ${quotedCommand("region forget")}.`,
     regions,
     compared,
   });

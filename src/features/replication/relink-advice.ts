@@ -40,3 +40,16 @@ export function describeRelink(deps: ServiceDeps, known: KnownRegion): string {
   const join = quotedCommand("region join", "TOKEN", { follow: way === "follow" });
   return `run ${invite} here, and ${join} there`;
 }
+
+/** Returns the sentences that follow the failure of a link. */
+export function adviseOnFailure(deps: ServiceDeps, known: KnownRegion): string {
+  const { region } = known;
+  const relink = describeRelink(deps, known);
+  const home = identityHome(deps.group.view);
+  if (home === undefined || decidingRegion(home) !== region) {
+    return `If ${region} was restored or rebuilt, or has new addresses, ${relink}.`;
+  }
+  // An empty region cannot manage the identities, so a plain link would leave the work half done.
+  const failover = quotedCommand("region failover", { to: deps.identity.region });
+  return `If ${region} was rebuilt empty, run ${failover} first. If it was restored, or has new addresses, ${relink}.`;
+}

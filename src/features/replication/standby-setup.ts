@@ -16,6 +16,7 @@ import { isSharedWith } from "./peer-gaps.ts";
 import { isLinkError, type RegionWire } from "./region-wire.ts";
 import { putRule, writeStandIn } from "./stored-rules.ts";
 import { putFollowed, putShared } from "./identity-source.ts";
+import { relinkId } from "../../core/services/follow-ups.ts";
 
 const { identityHome: homes, region: regions } = recordTables;
 
@@ -74,7 +75,7 @@ interface Joining {
   readonly awaitsFailback: boolean;
 }
 
-/** The joining region's part. It never gives up identities that it shares with other regions. */
+/** The joining region's part. Only a restored region gives up identities that it shares. */
 export function becomeStandby(
   records: PlannedRecords,
   { here, region, awaitsFailback }: Joining,
@@ -88,7 +89,12 @@ export function becomeStandby(
     }
     // A restored region learns of the takeover at the first contact.
     if (source !== region && !(awaitsFailback && home.regions.includes(region))) {
-      throw refuseCall("standby_impossible", { reason: "shared", region: source });
+      const isRestored = records.get(recordTables.followUp, relinkId) !== undefined;
+      if (!awaitsFailback || !isRestored) {
+        throw refuseCall("standby_impossible", { reason: "shared", region: source });
+      }
+      // The backup is older than the region that has taken over, and so are its identities.
+      putFollowed(records, here, region);
     }
   }
   if (!awaitsFailback) writeStandIn(records, region, [region]);

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { describeRelink } from "../../../src/features/replication/relink-advice.ts";
+import {
+  adviseOnFailure,
+  describeRelink,
+} from "../../../src/features/replication/relink-advice.ts";
 import { from, ProtectedFleet, to } from "./protected-fleet.ts";
 import type { RegionInProcess } from "./region-in-process.ts";
 
@@ -38,6 +41,31 @@ describe("the way to link a region again", () => {
       assert.equal(flagFor(regions.europe, from), undefined);
       await regions.europe.call("FailOver", { from });
       assert.equal(flagFor(regions.europe, from), "--standby");
+    });
+
+    it("begins with a failover only if the primary may be empty", () => {
+      const adviceIn = (here: RegionInProcess, other: string) =>
+        adviseOnFailure(here.parts, here.known(other) ?? assert.fail(other));
+
+      assert.match(adviceIn(regions.europe, from), /rebuilt empty, run "holdfast region failover/);
+      assert.doesNotMatch(adviceIn(regions.america, to), /failover/);
+    });
+
+    it("leaves no stranded replica in a primary that was linked empty before the failover", async () => {
+      const { fleet, europe } = regions;
+      await regions.create("db");
+      await regions.settle();
+      const rebuilt = await fleet.rebuild(regions.america);
+      const { ticket } = await europe.call("InviteRegion", {});
+      await rebuilt.call("JoinRegion", { ticket });
+      await fleet.settle();
+      await europe.call("FailOver", { from });
+      await rebuilt.call("FollowIdentities", { region: to });
+      await fleet.settle();
+      await fleet.settle();
+
+      assert.ok(rebuilt.group.view.secret("db"));
+      assert.deepEqual(rebuilt.links.strandedIn(to), []);
     });
 
     it("is to follow once the other region is forgotten", async () => {

@@ -223,6 +223,27 @@ describe("a primary region that is lost permanently", () => {
     for (const name of ["db", "late"]) await assertServed(asia, name);
   });
 
+  for (const moment of ["standby", "takeover"]) {
+    it(`lets a survivor whose backup is from its time as ${moment} rejoin the region that replaced it`, async () => {
+      if (moment === "takeover") {
+        lost.push(from);
+        await fleet.failOver(to, { from });
+      }
+      const backup = europe.keep();
+      const asia = await replace();
+      lost.push(to);
+      await fleet.failOver(third, { from: to });
+
+      const restored = await fleet.restore(europe, backup);
+      lost = [from];
+      await makeStandby(asia, restored);
+      await asia.call("FailBack", {});
+      await settle();
+
+      await assertServed(restored, "db");
+    });
+  }
+
   it("is retired again in a survivor that is restored to an earlier time", async () => {
     await lose(from, europe);
     const backup = europe.keep();

@@ -43,7 +43,7 @@ import type { Handler, OperationCall, HandlersFor } from "../../../core/services
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { recordCreator } from "../../../core/services/cluster/join-tokens.ts";
 import { forgottenTrouble, putLinked, rebuiltDetails } from "../peer-gaps.ts";
-import { describeRelink } from "../relink-advice.ts";
+import { adviseOnFailure } from "../relink-advice.ts";
 import { requireNotRetired } from "../retire-regions.ts";
 import { servedRetiredRegions } from "../../../core/services/authorization/retired-regions.ts";
 import { withoutPeriod } from "../../../contract/health/finding.ts";
@@ -163,7 +163,7 @@ function linkTrouble(
   { trouble, isFailing }: LinkState,
 ): string | undefined {
   if (trouble === undefined || !isFailing) return trouble;
-  return `${withoutPeriod(trouble)}. If ${known.region} was restored or rebuilt, or has new addresses, ${describeRelink(deps, known)}.`;
+  return `${withoutPeriod(trouble)}. ${adviseOnFailure(deps, known)}`;
 }
 
 /** Reports an identity source that does not share, as when its backup predates the sharing. */

@@ -2,7 +2,12 @@
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { RegionHealth } from "../../../core/health/region-health.ts";
 import type { HealthSource, RegionSetup, TargetHealth } from "../known-regions.ts";
-import { isProblem, type Finding, type NodeSettings } from "../../../contract/health/finding.ts";
+import {
+  isProblem,
+  type Finding,
+  type NodeSettings,
+  withoutRepeats,
+} from "../../../contract/health/finding.ts";
 import { regionChecks } from "../../../contract/health/checks.ts";
 import type { Evidence } from "../../../core/services/extensions.ts";
 import { signingKeyDigests } from "../../../core/services/cluster/webhook-credentials.ts";
@@ -42,8 +47,8 @@ export function healthSource(health: RegionHealth): HealthSource {
     async asTarget(call: Call): Promise<TargetHealth> {
       const reports = await health.reports(call);
       const findings = await health.evaluate(call, reports);
-      const problems = findings.filter(
-        (each) => each.isRestricted !== true && bearsOnFailover(each),
+      const problems = withoutRepeats(
+        findings.filter((each) => each.isRestricted !== true && bearsOnFailover(each)),
       );
       const [failing, atRisk]: [string[], string[]] = [[], []];
       for (const [check, { needs, stopsApplications, finds }] of regionChecks) {

@@ -35,6 +35,8 @@ export class ReplicaComparison {
   #retryAtMs = 0;
   #trouble: string | undefined;
   stranded: readonly string[] = [];
+  /** A stranded replica whose secret this region lacked. A rebuilt region gets it back later. */
+  #awaited: string | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -53,6 +55,7 @@ export class ReplicaComparison {
   note(found: Comparison, region: string): void {
     this.#attempts = 0;
     this.stranded = found.stranded;
+    this.#awaited = found.stranded.find((name) => !this.#hasSecret(name));
     this.#trouble = describeComparison(found, region);
     // An operator may soon choose a primary, here or in another region.
     this.#hasFailed ||= found.undecided.length > 0;
@@ -86,9 +89,14 @@ export class ReplicaComparison {
   #isDue({ clusterId }: KnownRegion): boolean {
     const now = this.#deps.service.services.clock.monotonicMs();
     if (now < this.#retryAtMs) return false;
+    if (this.#awaited !== undefined && this.#hasSecret(this.#awaited)) return true;
     const waitMs = this.#hasFailed ? afterFailureMs : everyMs;
     const isRecent = this.#comparedAt !== undefined && now - this.#comparedAt < waitMs;
     return !isRecent || this.#comparedWith !== clusterId;
+  }
+
+  #hasSecret(name: string): boolean {
+    return this.#deps.service.services.group.view.secret(name, "once") !== undefined;
   }
 
   async #compare(known: KnownRegion): Promise<void> {
