@@ -28,15 +28,19 @@ export function revokeGroupAccess(path: string): boolean {
   let descriptor: number | undefined;
   try {
     descriptor = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-    const { mode, uid, gid } = fstatSync(descriptor);
-    if (uid !== process.geteuid?.() || !isOwnGroup(gid) || (mode & 0o067) !== 0o060) return false;
-    fchmodSync(descriptor, mode & 0o700);
+    const stats = fstatSync(descriptor);
+    if (!hasRevocableGroupAccess(stats)) return false;
+    fchmodSync(descriptor, stats.mode & 0o700);
     return true;
   } catch {
     return false;
   } finally {
     if (descriptor !== undefined) closeSync(descriptor);
   }
+}
+
+export function hasRevocableGroupAccess({ mode, uid, gid }: Stats): boolean {
+  return uid === process.geteuid?.() && isOwnGroup(gid) && (mode & 0o067) === 0o060;
 }
 
 function isOwnGroup(gid: number): boolean {

@@ -4,7 +4,7 @@ import type { StatusResponse } from "../generated/public-contract.ts";
 
 /**
  * A sops file stores the ARN, which must therefore work in every region, and after every move.
- * Without a stand-in, only the region to which a failback will return the keys is known.
+ * If no region stands in for another, the ARN names the region to which a failback would return.
  */
 export function lastingArn(
   arn: string,

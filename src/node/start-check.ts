@@ -205,13 +205,19 @@ class StartTrial {
     const configuration = this.#configuration;
     const { dataDir, maxFeatureLevel } = configuration;
     const member = this.#member;
+    const inUse = member?.configuration.dataDir ?? dataDir;
     const isUsable = this.#try("data", "restart", () => {
+      if (dataDir !== inUse && configuration.start === undefined && isAbsent(dataDir)) {
+        throw new ConfigurationError(
+          `The data directory ${dataDir} is empty. Correct "dataDir": the node is running on ${inUse}`,
+        );
+      }
       requireBeginning(configuration, this.#setting.now);
       requireNotAbandoned(dataDir);
       requireIntactMarkers(dataDir);
     });
     if (!isUsable || member === undefined) return;
-    if (dataDir !== member.configuration.dataDir) {
+    if (dataDir !== inUse) {
       const problem = notCheckedYet(`the configuration now names the data directory ${dataDir}`);
       this.problems.push({ step: "data", check: "restart", ...problem });
       return;
@@ -232,7 +238,7 @@ class StartTrial {
     this.#try("private-files", "restart", () => {
       const { operatorSocket, dataDir } = configuration;
       // A start removes the group's access to the default directory.
-      if (operatorSocket === undefined) requireSocketPlace(nodeSocketOf(dataDir), 0o007);
+      if (operatorSocket === undefined) requireSocketPlace(nodeSocketOf(dataDir), true);
       else requireSocketPlace(operatorSocket);
     });
   }

@@ -63,6 +63,12 @@ describe("a member's trial of its next start", () => {
     });
   }
 
+  it("names the data directory in use if the configured one is mistyped", async () => {
+    site.files.configure({ dataDir: "rwos", start: undefined });
+
+    assert.match(await findings(), /Correct "dataDir": the node is running on .*rows/);
+  });
+
   for (const [when, change] of Object.entries(harmlessChanges)) {
     it(`passes when ${when}`, async () => {
       await change(site.files);

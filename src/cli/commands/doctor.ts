@@ -64,10 +64,10 @@ export const commands = [
         : diagnoseNode(file, self));
       const failing = strict === true ? ["error", "warning"] : ["error"];
       const failed = findings.filter(({ status }) => failing.includes(status));
-      const verdict = verdictOf(findings);
+      const shown = withoutRepeats(findings);
+      const verdict = { findings: shown.filter(isProblem).length, gaps: gapsOf(findings) };
       const Healthy = failed.length + verdict.gaps.length === 0;
       const json = { Healthy, Findings: findingsJson(findings) };
-      const shown = withoutRepeats(findings);
       const output = { json, text: findingLines(shown) + countsOf(shown), verdict };
       const isUnreachable = failed.length === 1 && failed[0]?.check === "connection";
       return {
@@ -111,8 +111,8 @@ async function diagnoseNode(file: string, self: Command): Promise<Finding[]> {
 
 /**
  * Marks the later findings about this node that repeat an earlier one. This command, the node and
- * the leader all report the same trial of the node's start, and the latter two only put their own
- * words before each problem, such as the member's name.
+ * the leader all report the same trial of the node's start. The node and the leader add only a
+ * prefix, so equal problems have equal endings. This decides only what is printed twice.
  */
 function append(earlier: readonly Finding[], later: readonly Finding[], nodeId: string): Finding[] {
   const marked = later.map((finding) => {
@@ -186,17 +186,14 @@ async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promi
 }
 
 /** Without a connection or a valid token, none of the region's checks has run. */
-function verdictOf(findings: readonly Finding[]): Verdict {
+function gapsOf(findings: readonly Finding[]): Verdict["gaps"] {
   const missed = findings.filter(
     (each) =>
       (each.status === "skipped" && each !== stopped) ||
       (each.status === "error" && ["connection", "credentials"].includes(each.check)),
   );
   const names = [...new Set(missed.map(({ check }) => check))].join(", ");
-  return {
-    findings: findings.filter(isProblem).length,
-    gaps: names === "" ? [] : [`Checks that could not run: ${names}.`],
-  };
+  return names === "" ? [] : [`Checks that could not run: ${names}.`];
 }
 
 function countsOf(findings: readonly Finding[]): string {

@@ -102,7 +102,7 @@ function outputOf(
 ): Output {
   const { secrets = 0, standsIn = false, disabled } = message;
   if (message.isRetired === true) {
-    const text = `${region} is already forgotten, and only its name still works. To end that too, run ${quotedCommand("region stand-in disable", region)}, and forget it again.`;
+    const text = `${region} is retired, and clients can still use its name. To free the name, run ${quotedCommand("region stand-in disable", region)}, and forget it again.`;
     return reply("ForgetRegionResponse", message, text);
   }
   const [is, had] = dryRun === true ? ["would be", "have"] : ["is", "had"];

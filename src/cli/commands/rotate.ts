@@ -41,7 +41,7 @@ export async function retry(
   return reply("RetryRotationResponse", await client.retryRotation({ secretId }));
 }
 
-/** The check failed for a passing reason, which the command's own call will not report. */
+/** The check failed with a transient error, which the command's own call will not report. */
 const interruptions = [
   "overloaded",
   "timed_out",

@@ -155,7 +155,7 @@ const status = {
   },
   backups: {
     title: "Backups",
-    finds: "No schedule, a failure, or no backup for two intervals that still reads back",
+    finds: "No schedule, a failure, or no readable backup from the last two intervals",
     alert: {
       name: "HoldfastBackupFailing",
       severity: "warning",
@@ -183,7 +183,8 @@ const leader = {
   restart: {
     title: "Restart",
     finds: "A member that would not start again with its configuration and files as they are now",
-    stopsApplications: true,
+    // The findings quote the member's paths and configuration.
+    needs: "ListRegions",
     alert: {
       name: "HoldfastWouldNotStart",
       severity: "warning",

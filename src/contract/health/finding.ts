@@ -18,7 +18,7 @@ export interface Problem {
   readonly isUnchecked?: true | undefined;
   /** Another check that reports the same cause. See `withoutRepeats`. */
   readonly repeats?: string | undefined;
-  /** It only counts this region's own errors, so the leader sets `repeats` to one of those. */
+  /** The finding only counts errors that other checks report, so the leader sets `repeats`. */
   readonly countsErrors?: true | undefined;
 }
 
@@ -156,7 +156,7 @@ export function mergeFindings(findings: readonly Finding[]): Finding[] {
  * example, is an error of `replication`, and also makes `failover` warn. JSON output and metrics
  * keep both, because a program may watch only one check.
  *
- * A finding stays if the reader does not get the one that it repeats, or if that is less severe.
+ * A repeat is kept if its original is absent or less severe.
  */
 export function withoutRepeats<Each extends Finding>(findings: readonly Each[]): Each[] {
   const severity = { ok: 0, skipped: 1, warning: 2, error: 3 };

@@ -339,7 +339,7 @@ function heldLevelProblem(
   const holding = up.filter((each) => levelOf(each) < highest);
   if (holding.length === 0) return undefined;
   return warningOf(
-    `The upgrade is unfinished: the region is held at feature level ${Math.min(...holding.map(levelOf))} by ${holding.map(idOf).join(", ")}, so what needs a level up to ${highest} is rejected.`,
+    `The upgrade is unfinished: the region is held at feature level ${Math.min(...holding.map(levelOf))} by ${holding.map(idOf).join(", ")}, so the features of later levels, up to ${highest}, are unavailable.`,
     "Once you need no rollback, remove maxFeatureLevel from each configuration, and restart the nodes one at a time.",
   );
 }

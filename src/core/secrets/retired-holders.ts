@@ -54,7 +54,7 @@ export function governingRegion(
 }
 
 /**
- * The next document of a secret that still lists the retired `region` among its replicas. This
+ * Returns the secret as it is once its replica in the retired `region` has been removed. This
  * region takes its place as the rule's origin, and as the region to which a failback leads.
  * Undefined if there is nothing to change, or another region is the primary.
  */

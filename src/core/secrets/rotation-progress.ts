@@ -228,8 +228,8 @@ function rulesOf({ rules }: SecretRotation): Parameters<typeof nextWindow>[0] {
 
 /**
  * Returns when the credential last changed, from which a new schedule counts. A set-up's version
- * has the password of the version that it replaced. If that is a set-up's too, the last rotation or
- * the secret's creation counts, which may be too early but never postpones a rotation.
+ * has the password of the version that it replaced. If a set-up also wrote that version, the last
+ * rotation or the secret's creation counts, which may be too early but never postpones a rotation.
  */
 export function lastValueAt({ labels, versions, createdAt, rotation }: SecretRecord): EpochMs {
   const current = labels.get(currentLabel);

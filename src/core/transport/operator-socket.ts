@@ -13,6 +13,7 @@ import {
 } from "../../contract/local/node-order.ts";
 import { shareLimits } from "../crypto/key-shares.ts";
 import { messageOf } from "../../base/errors.ts";
+import { hasRevocableGroupAccess } from "../../base/private-file.ts";
 
 export interface OperatorSocketDeps {
   readonly path: string;
@@ -29,6 +30,8 @@ export interface OperatorSocket {
 
 const defaultTimeoutMs = 10_000;
 const connectionsMax = 16;
+/** The size of `sun_path`. */
+const maxPathBytes = process.platform === "linux" ? 108 : 104;
 
 /** Throws `ConfigurationError` if the socket cannot be created safely at `path`. */
 export async function listenForOperator(deps: OperatorSocketDeps): Promise<OperatorSocket> {
@@ -70,13 +73,20 @@ function preparePlace(path: string): void {
 
 /**
  * Throws `ConfigurationError` if the socket cannot be created safely, and changes nothing.
- * `forbidden` has the permission bits that an existing directory must not have.
+ * `revokesGroupAccess` says that a start would first call `revokeGroupAccess` on the directory.
  */
-export function requireSocketPlace(path: string, forbidden = 0o077): void {
+export function requireSocketPlace(path: string, revokesGroupAccess = false): void {
+  if (Buffer.byteLength(path) > maxPathBytes) {
+    throw new ConfigurationError(
+      `The path of the operator socket, ${path}, is longer than ${maxPathBytes} bytes. Set "operatorSocket" to a shorter one`,
+    );
+  }
   const folder = dirname(path);
   const stats = lstatSync(folder, { throwIfNoEntry: false });
   if (stats === undefined) return;
-  if (stats.uid !== process.geteuid?.() || (stats.mode & forbidden) !== 0) {
+  const isPrivate =
+    (stats.mode & 0o077) === 0 || (revokesGroupAccess && hasRevocableGroupAccess(stats));
+  if (stats.uid !== process.geteuid?.() || !isPrivate) {
     throw new ConfigurationError(
       `The directory of the operator socket, ${folder}, is accessible to other users: it must belong ` +
         'to the node\'s user and have mode 700. Fix it, or set "operatorSocket" to another path',

@@ -24,6 +24,7 @@ import {
 import { hourMs } from "../../core/secrets/rotation-window.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { isReplica, homeRegionOf } from "../../core/secrets/placement.ts";
 
 export function rotationChecks(scheduler: {
   readonly waiting: ReadonlyMap<string, Pick<Wait, "objection">>;
@@ -145,10 +146,11 @@ async function overdueRotations({ group: { view }, clock }: ServiceDeps): Promis
 /** Each of the two commands rejects the other's case. */
 function nextAttempt(view: QueryView, name: string): string {
   const secret = view.secret(name, "once");
-  return quotedCommand(
+  const command = quotedCommand(
     secret && unfinishedVersion(secret) ? "rotation retry" : "secret rotate",
     name,
   );
+  return secret && isReplica(secret) ? `${command} in ${homeRegionOf(secret)}` : command;
 }
 
 function firstOf(

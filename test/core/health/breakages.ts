@@ -61,6 +61,12 @@ const configure = (settings: object) => (files: NodeFiles) => {
 
 export const breakages: readonly Breakage[] = [
   {
+    when: "the operator socket's path is too long",
+    check: "restart",
+    says: /is longer than 10\d bytes/,
+    cause: configure({ operatorSocket: `sockets/${"long".repeat(30)}.sock` }),
+  },
+  {
     when: "a renewal copied the certificate without its key",
     check: "certificates",
     says: /server\.crt cannot be used: key values mismatch/,

@@ -42,7 +42,7 @@ export function withSharedState(
   const known = Math.max(key.stateCount ?? 0, revocationCount(records, name));
   const count = nextStateCount({ ...key, stateCount: known }, now);
   putRevocation(records, { ...name, holder: "", count, at: now });
-  // The source merges the revocations of a follower that has no cursor before it sends to it.
+  // Resetting the cursor makes the managing region fetch this revocation before it sends again.
   if (!decidesHere(records, identity.region)) resetIdentityCursor(records);
   return { ...key, stateCount: count };
 }
