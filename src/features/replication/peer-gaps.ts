@@ -67,7 +67,7 @@ export function forgottenTrouble(
   const isReplaceable =
     findLender(deps.group.view) === region && deps.access.known.standsInFor().includes(region);
   const otherwise = isReplaceable
-    ? `add a standby with another name, with ${quotedCommand("region invite", { standby: true })} in the active region; the name ${region} then goes on working`
+    ? `add a standby with another name in the active region; the name ${region} then goes on working`
     : `end any stand-in with ${quotedCommand("region stand-in disable", region)}, and run ${quotedCommand("region forget", region)}`;
   return `${region} is no longer trusted. Once it runs as a new cluster, ${describeRelink(deps, known)}. If it will never return, ${otherwise}.`;
 }

@@ -6,6 +6,8 @@ import {
 } from "../../../src/features/replication/relink-advice.ts";
 import { from, ProtectedFleet, to } from "./protected-fleet.ts";
 import type { RegionInProcess } from "./region-in-process.ts";
+import { ReplicaComparison } from "../../../src/features/replication/sending/replica-comparison.ts";
+import { until } from "../../support/waiting.ts";
 
 describe("the way to link a region again", () => {
   let regions: ProtectedFleet;
@@ -58,14 +60,26 @@ describe("the way to link a region again", () => {
       const rebuilt = await fleet.rebuild(regions.america);
       const { ticket } = await europe.call("InviteRegion", {});
       await rebuilt.call("JoinRegion", { ticket });
-      await fleet.settle();
+      const comparison = new ReplicaComparison({
+        service: rebuilt.service,
+        wire: { ask: ({ region }, call, request) => fleet.ask(from, region, { call, request }) },
+        fetchLatest: rebuilt.fetchLatest,
+        onFatal: assert.ifError,
+      });
+      const compareUntil = (count: number) =>
+        until(`${count} replicas are stranded`, () => {
+          comparison.beginIfDue(rebuilt.known(to) ?? assert.fail());
+          return comparison.stranded.length === count;
+        });
+      await compareUntil(1);
+
       await europe.call("FailOver", { from });
       await rebuilt.call("FollowIdentities", { region: to });
       await fleet.settle();
       await fleet.settle();
 
-      assert.ok(rebuilt.group.view.secret("db"));
-      assert.deepEqual(rebuilt.links.strandedIn(to), []);
+      await compareUntil(0);
+      assert.equal(comparison.trouble, undefined);
     });
 
     it("is to follow once the other region is forgotten", async () => {
