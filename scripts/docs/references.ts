@@ -10,10 +10,6 @@ import {
   secretTagReaders,
 } from "../../src/core/access/secret-actions.ts";
 import { NodeMetrics } from "../../src/core/observability/node-metrics.ts";
-import {
-  backupMetrics,
-  type BackupStatusDeps,
-} from "../../src/features/backups/scheduled-backups.ts";
 import { limitsSection } from "../../src/node/config/sections.ts";
 import { addNodeMetrics, type MeasuredNode } from "../../src/node/metrics.ts";
 import { webhookMetrics, type WebhookDelivery } from "../../src/features/webhooks/delivery.ts";
@@ -31,6 +27,7 @@ import {
   type MeasuredLinks,
 } from "../../src/features/replication/monitoring/link-metrics.ts";
 import { shippingMetrics } from "../../src/features/audit-shipping/health.ts";
+import { backupMetrics, type BackupStatusDeps } from "../../src/features/backups/backup-status.ts";
 
 export function errorReference(): string {
   const rows = Object.entries(wireStatus)

@@ -4,15 +4,11 @@ import type { BackupSettings } from "./settings.ts";
 import type { RequirementTable } from "../../core/services/requirements.ts";
 import { toBackUp, BackupService } from "./create-backup.ts";
 import { backupTables } from "./tables.ts";
-import {
-  failedBackup,
-  ScheduledBackups,
-  backupMetrics,
-  backupStatusOf,
-} from "./scheduled-backups.ts";
+import { ScheduledBackups } from "./scheduled-backups.ts";
 import { notCheckedYet, warningOf } from "../../contract/health/finding.ts";
 import { openStore } from "./open-store.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
+import { failedBackup, backupMetrics, backupStatusOf } from "./backup-status.ts";
 
 interface Node extends NodeParts<{ readonly backup?: BackupSettings | undefined }> {
   /** The settings that a restore applies, for the backup's header. */

@@ -18,7 +18,6 @@ import type { Log } from "../../core/observability/log.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { BackupService } from "./create-backup.ts";
-import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { NodeIdentity } from "../../core/storage/recovery.ts";
 import { BackupError } from "../../core/storage/backups/backup-format.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
@@ -31,11 +30,6 @@ import {
   type BackupStore,
 } from "./backup-store.ts";
 import { checkChunks, type CheckedBytes } from "./open-store.ts";
-import type { Clock } from "../../base/clock.ts";
-import { epochMs } from "../../base/ids.ts";
-import type { BackupStatus } from "../../generated/public-contract.ts";
-import type { StateView } from "../../core/machine/state-view.ts";
-import type { Metric } from "../../core/observability/node-metrics.ts";
 import {
   BackgroundJob,
   maxIntervalMs,
@@ -47,11 +41,10 @@ import {
 import { messageOf } from "../../base/errors.ts";
 import { backupTables } from "./tables.ts";
 import type { BackupSettings } from "./settings.ts";
-import { type Scan, type Condition, isoTime } from "../../core/services/conditions.ts";
-import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { putFollowUp } from "../../core/services/follow-ups.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import { withoutPeriod } from "../../contract/health/finding.ts";
+import { scheduleId, scheduleOf } from "./backup-status.ts";
 
 interface ScheduledBackupsDeps extends ServiceJobDeps {
   readonly settings: BackupSettings;
@@ -428,86 +421,4 @@ function dueInMs({ verified, failure }: BackupSchedule, everyMs: number, now: nu
       ? now
       : failure.at + Math.min(everyMs, backoffMs(retry, failure.consecutive, 1));
   return Math.max(nextInterval, nextRetry) - now;
-}
-
-// Scheduled backups as every node reports them, in its status and its metrics: from the replicated
-// record that the leader writes, and from the node's own configuration.
-
-const scheduleId = "schedule";
-
-export interface BackupStatusDeps {
-  readonly configuration: {
-    readonly clusterId: string;
-    readonly backup?: BackupSettings | undefined;
-  };
-  readonly node: { readonly view: Pick<StateView, "record"> };
-  readonly clock: Pick<Clock, "now">;
-}
-
-/** This cluster's own progress: the backups of the cluster it was restored from do not count. */
-function scheduleOf(view: Pick<StateView, "record">, clusterId: string): BackupSchedule {
-  const stored = readRecord(view, backupTables.backupSchedule, scheduleId);
-  return stored?.clusterId === clusterId ? stored : { clusterId, sequence: 0 };
-}
-
-/** Undefined if this node has no `backup` section and the cluster has never attempted a backup. */
-export function backupStatusOf(deps: BackupStatusDeps): BackupStatus | undefined {
-  const { clusterId, backup } = deps.configuration;
-  const { verified, failure } = scheduleOf(deps.node.view, clusterId);
-  if ((backup ?? verified ?? failure) === undefined) return undefined;
-  return {
-    ...(backup && { destination: backup.to, intervalSeconds: durationMs(backup.every) / 1_000 }),
-    ...(verified && {
-      lastVerifiedAt: epochMs(verified.createdAt),
-      ageSeconds: Math.max(0, Math.floor((deps.clock.now() - verified.createdAt) / 1_000)),
-      location: verified.location,
-      sizeBytes: verified.sizeBytes,
-    }),
-    failing: (failure?.consecutive ?? 0) > 0,
-    ...(failure && { lastFailureAt: epochMs(failure.at), lastFailure: failure.message }),
-  };
-}
-
-export function backupMetrics(deps: BackupStatusDeps): readonly Metric[] {
-  const gauge = (name: string, help: string, read: () => number | undefined): Metric => ({
-    name,
-    help,
-    kind: "gauge",
-    read: () => [read()].flatMap((value) => (value === undefined ? [] : [[{}, value] as const])),
-  });
-  const ofStatus = (pick: (status: BackupStatus) => number | undefined) => () => {
-    const status = backupStatusOf(deps);
-    return status && pick(status);
-  };
-  return [
-    gauge(
-      "holdfast_backup_age_seconds",
-      "The age of the last verified scheduled backup; +Inf while there is none.",
-      ofStatus(({ ageSeconds }) => ageSeconds ?? Infinity),
-    ),
-    gauge(
-      "holdfast_backup_interval_seconds",
-      "The configured interval between backups.",
-      ofStatus(({ intervalSeconds }) => intervalSeconds),
-    ),
-    gauge(
-      "holdfast_backup_failing",
-      "Whether the last attempt at a scheduled backup failed.",
-      ofStatus(({ failing }) => Number(failing)),
-    ),
-    gauge(
-      "holdfast_backup_last_failure_at_seconds",
-      "When a scheduled backup last failed; 0 if none has.",
-      ofStatus(({ lastFailureAt = 0 }) => lastFailureAt / 1_000),
-    ),
-  ];
-}
-
-export function failedBackup({ view, now, clusterId }: Scan): readonly Condition[] {
-  const schedule = readRecord(view, backupTables.backupSchedule, scheduleId);
-  if (schedule?.clusterId !== clusterId || (schedule.failure?.consecutive ?? 0) === 0) return [];
-  const lastVerifiedAt = schedule.verified ? isoTime(schedule.verified.createdAt) : null;
-  const summary = `A scheduled backup failed. Last verified backup: ${lastVerifiedAt ?? "none"}. ${quotedCommand("status")} has the cause.`;
-  const key = `${clusterId} ${lastVerifiedAt}`;
-  return [{ type: "backup.failed", key, at: now, summary, detail: { lastVerifiedAt } }];
 }

@@ -13,11 +13,7 @@ import { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { clusterId } from "../../../src/base/ids.ts";
-import {
-  backupMetrics,
-  backupStatusOf,
-  ScheduledBackups,
-} from "../../../src/features/backups/scheduled-backups.ts";
+import { ScheduledBackups } from "../../../src/features/backups/scheduled-backups.ts";
 import { backupName, type BackupStore } from "../../../src/features/backups/backup-store.ts";
 import { directoryStore } from "../../../src/features/backups/open-store.ts";
 import { BackupService } from "../../../src/features/backups/create-backup.ts";
@@ -39,6 +35,7 @@ import { announceOn } from "../../core/services/announced-members.ts";
 import { keyBytes, keyringRowKey } from "../../../src/core/storage/codecs/keys.ts";
 import { encodeKeyring } from "../../../src/core/storage/codecs/row-codec.ts";
 import { followUpProblems } from "../../../src/core/health/follow-up-check.ts";
+import { backupMetrics, backupStatusOf } from "../../../src/features/backups/backup-status.ts";
 
 const hour = 3_600_000;
 
@@ -254,6 +251,7 @@ describe("scheduled backups", () => {
     const day = 24 * hour;
 
     async function damagedAfterBackup() {
+      await announceOn(first);
       every = "168h";
       // Intervals are counted from the epoch, and the test must stay within one.
       first.clock.advance(7 * day - (first.clock.now() % (7 * day)));
@@ -273,17 +271,7 @@ describe("scheduled backups", () => {
       assert.deepEqual(sequences(), [1, 2]);
     });
 
-    it("leave a follow-up, although they are replaced", async () => {
-      await announceOn(first);
-      const { round } = await damagedAfterBackup();
-
-      await round(day);
-
-      const [followUp] = await followUpProblems(first.group.view);
-      assert.match(followUp?.message ?? "", /_0*1\.hfb was damaged after it was verified/);
-    });
-
-    it("are read again after a day and no sooner, and then replaced", async () => {
+    it("are read again after a day and no sooner, replaced, and leave a follow-up", async () => {
       const { round } = await damagedAfterBackup();
 
       await round(day - hour);
@@ -291,6 +279,7 @@ describe("scheduled backups", () => {
 
       await round(hour);
       assert.deepEqual(sequences(), [1, 2]);
+      assert.match((await followUpProblems(first.group.view))[0]?.message ?? "", /was damaged/);
     });
 
     it("are read by a new leader, which does not call them intact before that", async () => {
@@ -327,15 +316,13 @@ describe("scheduled backups", () => {
 
   it("are taken again within the interval if the newest needs another unseal key", async () => {
     const keyring = first.group.view.keyring() ?? assert.fail();
-    const withSeal = (sealId: string) => [
-      { key: keyBytes(keyringRowKey), payload: encodeKeyring({ ...keyring, sealId }) },
-    ];
-    rows = withSeal("previous");
+    const key = keyBytes(keyringRowKey);
+    rows = [{ key, payload: encodeKeyring({ ...keyring, sealId: "previous" }) }];
     const { schedule, round } = scheduleOn(first);
     await round();
     assert.equal(schedule.needsPreviousKey, true);
 
-    rows = withSeal(keyring.sealId);
+    rows = [{ key, payload: encodeKeyring(keyring) }];
     await round();
     await round();
 

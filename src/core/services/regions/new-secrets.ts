@@ -116,7 +116,8 @@ function addressedTo({ deps, caller }: OperationCall, signedFor: string): Caller
 
 /**
  * The retired regions whose clients must find the new secret, oldest first: those whose
- * replication rules match it. The oldest one's policies will decide who reads it, so they must allow it.
+ * replication rules match it. The oldest one's policies will decide who reads it, so they must
+ * allow it.
  */
 function retiredRegionsToJoin(call: OperationCall, secret: Matchable, needs: Needs): string[] {
   const { access, identity } = call.deps;
