@@ -15,7 +15,7 @@ describe("region status", () => {
     assert.match(stdout, /NothingArrivedSince/);
     assert.match(
       stderr,
-      /Nothing has arrived from far since .*region status" in far shows why, and how to link/,
+      /Nothing has arrived from far since .*region status" in far shows why.*"holdfast region invite" in far/,
     );
   });
 

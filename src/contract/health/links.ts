@@ -11,6 +11,6 @@ export function silentLink(
   return {
     status: "warning",
     message: `Nothing has arrived from ${other} since ${since}, so the replicas in ${here} may be out of date.`,
-    remedy: `${quotedCommand("region status")} in ${other} shows why, and how to link the regions again.`,
+    remedy: `${quotedCommand("region status")} in ${other} shows why. If the nodes of ${here} have new addresses, run ${quotedCommand("region invite")} in ${other}, and ${quotedCommand("region join", "TOKEN")} in ${here}.`,
   };
 }
