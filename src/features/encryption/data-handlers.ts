@@ -4,11 +4,11 @@ import { Plaintext } from "../../base/plaintext.ts";
 import type { EncryptionContext } from "../../contract/encryption-context.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf } from "../../contract/operations.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import type { AuthorizedCall, HandlersFor } from "../../core/services/operation-call.ts";
 import { decrypt, encrypt, type Result } from "./cipher.ts";
 import type { KeyUses } from "./key-uses.ts";
 import { keyToDecrypt, keyToEncrypt } from "./usable-keys.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 type DataOperation =
   | "Encrypt"

@@ -9,7 +9,6 @@ import { mayDo } from "../../core/keys/key-states.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
 import { displayName, holderName, needHolder } from "../../core/services/access/holder-names.ts";
 import { removeGrants } from "../../core/services/access/plan-entities.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { unmatchedHolders } from "../../core/services/access/unmatched-names.ts";
 import { holdersNamed } from "../../core/services/authorization/grant-holders.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
@@ -23,6 +22,7 @@ import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { Grant } from "../../generated/record-types.ts";
 import { addGrant, grantView } from "../grants/api.ts";
 import { encryptionRequirements } from "./requirements.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 export const putKeyGrant: Handler<"PutKeyGrant"> = async (call, request) => {
   const { deps, caller } = call;

@@ -4,7 +4,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { encryptionLimits } from "../../contract/limits.ts";
 import { versionNamedIn, type VersionName } from "../../core/crypto/application-data.ts";
 import { OpenError } from "../../core/crypto/open-error.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 /**
  * Throws `validation_failed`. A policy's `kms:EncryptionContext:NAME` ignores the case of the name,

@@ -3,7 +3,6 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { mayDo } from "../../core/keys/key-states.ts";
 import { defaultKeyAlias } from "../../core/keys/keyring-record.ts";
 import { supports } from "../../core/machine/feature-level.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { noSuchKey } from "../../core/services/keys/change-key.ts";
 import type { Key, KeyMaterial } from "../../generated/record-types.ts";
@@ -11,6 +10,7 @@ import { lookUpKey, type FoundKey } from "./key-cache.ts";
 import { findOlderRegion, managingRegion } from "./regions.ts";
 import { parseCiphertext } from "./request-parts.ts";
 import { encryptingVersion } from "./versions.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 export interface UsableKey extends FoundKey {
   readonly version: KeyMaterial;

@@ -9,7 +9,6 @@ import type { AccessRequest, AccessRequestStep, Grant } from "../../generated/re
 import { supports } from "../../core/machine/feature-level.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { contentsOf, readPage } from "../../core/services/all-records.ts";
 import { holdersNamed, requesterName } from "../../core/services/authorization/grant-holders.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
@@ -33,6 +32,7 @@ import { innerFolders, targetOf, requestedTerms } from "./targets.ts";
 import { holderName, needHolder } from "../../core/services/access/holder-names.ts";
 import { findMissingSources } from "./missing-sources.ts";
 import { alsoOpens } from "./shares.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 const maxBreakGlassSeconds = 3_600;
 const maxPending = 10;

@@ -29,13 +29,13 @@ import {
   stateOf,
   stepOf,
 } from "../../core/services/access/request-records.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { displayName, needHolder } from "../../core/services/access/holder-names.ts";
 import { HolderLimits } from "./holder-limits.ts";
 import { findMissingSources } from "./missing-sources.ts";
 import { alsoOpens } from "./shares.ts";
 import { requestedTerms } from "./targets.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 const { approvalRules: table, accessRequest: requests } = recordTables;
 const maxFolders = 1_000;

@@ -4,10 +4,10 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { policyAction, type OperationName } from "../../contract/operations.ts";
 import type { Grant, GrantHolder, HolderGrants } from "../../generated/record-types.ts";
 import type { RecordTable } from "../../core/storage/codecs/record-table.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
 import { isMet, unlessDenied, type CallerInState } from "../../core/services/requirements.ts";
 import { folderResource } from "../../core/services/access/folder-resource.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 /** Throws `validation_failed`. */
 export function parsePrefix(text: string): string {

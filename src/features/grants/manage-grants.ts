@@ -40,13 +40,13 @@ import {
   unshareWarnings,
 } from "./shares.ts";
 import { storedHolderOf } from "../../core/services/authorization/shares.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { requireDecidesHere } from "../../core/services/regions/identity-home.ts";
 import {
   noteOwnersInUse,
   requireOwnersSupported,
 } from "../../core/services/access/owners-in-use.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const { level, dryRun } = request;

@@ -15,7 +15,6 @@ import {
   sourcePrefix,
 } from "../../core/access/grant-scope.ts";
 import { requireSupport } from "../../core/machine/feature-level.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { rulesFor } from "../../core/services/authorization/grant-holders.ts";
 import type { Share } from "../../core/services/authorization/shares.ts";
@@ -28,6 +27,7 @@ import { isInForce, mayOnFolder } from "./folders.ts";
 import { maySeeGrant } from "./given-grants.ts";
 import { listSourcesByEnvironment } from "./missing-sources.ts";
 import { holderName } from "../../core/services/access/holder-names.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 /**
  * A share opens the source `prefix` to everyone who has a grant on the folder `readersOf`. `prefix`

@@ -1,6 +1,5 @@
 // Whether a name without a final slash means a folder or one secret.
 import { exactNameIn, secretNameIn } from "../../base/arn.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { prefixText, secretPrefix, withExceptions } from "../../core/access/grant-scope.ts";
 import { requireSupport, supports } from "../../core/machine/feature-level.ts";
 import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
@@ -12,6 +11,7 @@ import { allTables } from "../../core/services/access/request-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { grantHolderName, parseReadersFolder } from "./shares.ts";
 import type { GrantTerms } from "../../core/access/grant-policy.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 type Deps = Pick<CallerInState, "deps">;
 

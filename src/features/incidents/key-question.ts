@@ -1,9 +1,9 @@
 // ListSecretAccess also says who may use a key. This file tells such a question from one about a
 // secret.
 import { operations, type CallName, type RequestOf } from "../../contract/operations.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { operationOf } from "../../core/services/dispatch/simulated-request.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 type Query = Partial<Pick<RequestOf<"ListSecretAccess">, "secretId" | "action">>;
 

@@ -5,7 +5,6 @@ import { foldedAddress, personId } from "../../core/access/principal.ts";
 import type { AccessRequest } from "../../generated/record-types.ts";
 import { changeAccess } from "../../core/services/access/change-access.ts";
 import { removeCredential, removeGrants } from "../../core/services/access/plan-entities.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import {
   endPersonSessions,
   nextMark,
@@ -40,6 +39,7 @@ import { allRegions, isBehind, parseWho, type Who } from "../../core/services/pr
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { displayName } from "../../core/services/access/holder-names.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 type Holdings = readonly { readonly kind: string; readonly name: string }[];
 

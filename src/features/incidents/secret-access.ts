@@ -9,7 +9,6 @@ import { isHolder } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { keyRefsOf } from "../../core/secrets/versions.ts";
 import { accessRequirements } from "../../core/services/access/requirements.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { allOf, allShares } from "../../core/services/all-records.ts";
 import {
   byAddress,
@@ -42,6 +41,7 @@ import { keyArn } from "../../core/keys/key-name.ts";
 import { needKey } from "../../core/services/keys/change-key.ts";
 import { keySearch } from "../../core/services/keys/find-key.ts";
 import { keyAskedAbout, keyOperation } from "./key-question.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 const maxPage = { entries: 1_000, ms: 1_000 };
 

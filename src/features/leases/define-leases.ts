@@ -13,7 +13,6 @@ import {
 } from "../rotation/api.ts";
 import { isHiddenTombstone } from "../../core/secrets/placement.ts";
 import { currentLabel } from "../../core/secrets/secret.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { base36, hashOfSecret, periodPrefix } from "./lease-names.ts";
 import { propose, type AuthorizedCall, type Handler } from "../../core/services/operation-call.ts";
 import { encodePrincipal, storedPrincipal } from "../../core/services/principal-codec.ts";
@@ -40,6 +39,7 @@ import { placementOfNew, requireActive } from "../../core/services/regions/new-s
 import { required } from "../../core/services/requirements.ts";
 import { leaseRequirements } from "./requirements.ts";
 import { inTime } from "./waiting.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 const hour = 3_600;
 

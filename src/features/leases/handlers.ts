@@ -8,7 +8,6 @@ import type { RequestOf, ResponseOf, OperationOf } from "../../contract/operatio
 import type { Metric } from "../../core/observability/node-metrics.ts";
 import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { parseWho } from "../../core/services/prediction/who.ts";
 import { expiryIn, holderText, stemOf } from "./lease-names.ts";
 import type { Handler, OperationCall, HandlersFor } from "../../core/services/operation-call.ts";
@@ -22,6 +21,7 @@ import { isHeldBy } from "./holders.ts";
 import type { Leases, Selection } from "./leases.ts";
 import { accessOf } from "./review-holders.ts";
 import { leaseTables } from "./tables.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 const { lease: live, leaseRevocation: revocations, leaseStatus: statuses } = leaseTables;
 const limit = 500;

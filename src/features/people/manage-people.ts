@@ -3,7 +3,6 @@ import { optionalTime } from "../../base/ids.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { Grant, IdentityProvider, Person } from "../../generated/record-types.ts";
 import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { nobodyNamed } from "../../core/services/access/unmatched-names.ts";
 import { allOf, readPage } from "../../core/services/all-records.ts";
 import { holderNamesOf } from "../../core/services/authorization/grant-holders.ts";
@@ -24,6 +23,7 @@ import { isInForce, maySeeGrant, grantView } from "../grants/api.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { callersOfPerson } from "../../core/services/prediction/callers.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 type PersonView = NonNullable<ResponseOf<"ListPeople">["people"]>[number];
 

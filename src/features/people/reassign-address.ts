@@ -14,7 +14,6 @@ import type {
 } from "../../generated/record-types.ts";
 import { changeAccess } from "../../core/services/access/change-access.ts";
 import { removeGrants } from "../../core/services/access/plan-entities.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { endPersonSessions, setPersonState } from "../../core/services/access/revocations.ts";
 import { allOf } from "../../core/services/all-records.ts";
 import { holderNamed, rulesId } from "../../core/services/authorization/grant-holders.ts";
@@ -33,6 +32,7 @@ import { addGrant, isInForce, mayOnFolder, maySeeGrant } from "../grants/api.ts"
 import { needPerson } from "./manage-people.ts";
 import { mergePerson } from "./merge-persons.ts";
 import { folderResource } from "../../core/services/access/folder-resource.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 export const reassignAddress: Handler<"ReassignAddress"> = async (call, request) => {
   const rules = await allOf(call.deps.group.view, recordTables.approvalRules);

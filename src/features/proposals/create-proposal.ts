@@ -6,7 +6,6 @@ import { encodeRequest } from "../../contract/codec.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import { sessionsEndedOf } from "../../core/services/authorization/effective-policies.ts";
 import { changeRecords, PlannedRecords } from "../../core/services/change-records.ts";
 import { requireToken, type AuthorizedCall } from "../../core/services/operation-call.ts";
@@ -21,6 +20,7 @@ import { closeIfStale, environmentPin, idAt, proposalLimits } from "./records.ts
 import { stepOf } from "./requirements.ts";
 import { proposalTables as tables } from "./tables.ts";
 import { supports } from "../../core/machine/feature-level.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 /** Undefined for a dry run. */
 export async function createProposal(

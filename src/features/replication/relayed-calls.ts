@@ -9,7 +9,6 @@ import {
   publicOperationNamed,
   type PublicOperationName,
 } from "../../contract/operations.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import type { Handler } from "../../core/services/operation-call.ts";
 import {
@@ -23,6 +22,7 @@ import type { RegionServiceDeps } from "./known-regions.ts";
 import { isParticipant } from "./peer-gaps.ts";
 import { reached, type LinkRequest, type LinkResponse, type RegionWire } from "./region-wire.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { invalid } from "../../contract/errors/invalid.ts";
 
 /** Shorter than the sender waits for a response. */
 const timeoutMs = 8_000;

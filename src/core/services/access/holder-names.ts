@@ -2,7 +2,6 @@
 import type { CallerInState } from "../requirements.ts";
 import { type EntityName, entityNamed, notFound, entityId } from "../entity-names.ts";
 import { providerOfHolder, granteeNamed } from "../authorization/grant-holders.ts";
-import { invalid } from "./provider-check.ts";
 import type { GrantHolder } from "../../../generated/record-types.ts";
 import {
   foldedAddress,
@@ -11,6 +10,7 @@ import {
   personOf,
 } from "../../access/principal.ts";
 import type { RecordReader } from "../../storage/codecs/record-table.ts";
+import { invalid } from "../../../contract/errors/invalid.ts";
 
 type Deps = Pick<CallerInState, "deps">;
 

@@ -13,15 +13,11 @@ import { changeAccess } from "./change-access.ts";
 import { entityId, parseEntity, needPrincipal } from "../entity-names.ts";
 import { audiencesOf, issuerId, nodeNamePrefix } from "../authorization/outside-identity.ts";
 import { changedTags, removeProvider } from "./plan-entities.ts";
-import {
-  validatedProvider,
-  invalid,
-  requireAuthorities,
-  storedAudiences,
-} from "./provider-check.ts";
+import { validatedProvider, requireAuthorities, storedAudiences } from "./provider-check.ts";
 import { namedAfter, providerNamed } from "./entity-resource.ts";
 import { readPage } from "../all-records.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { invalid } from "../../../contract/errors/invalid.ts";
 
 /** Per provider. Authenticating a token scans all of its provider's bindings. */
 const maxBindings = 200;

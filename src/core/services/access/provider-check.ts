@@ -1,12 +1,12 @@
 // Validates the configuration of an identity provider.
 import type { JsonWebKey } from "node:crypto";
-import { refuseCall } from "../../../contract/errors/errors.ts";
 import { certificatesIn } from "../../crypto/certificate-text.ts";
 import { hasSecretKey, signingKeysOf } from "../../crypto/signing-jwk.ts";
 import type { IdentityProvider } from "../../../generated/record-types.ts";
 import { isAllowedHost, isLoopback, type FunctionRules, settingOf } from "../outbound-hosts.ts";
 import type { RequestOf } from "../../../contract/operations.ts";
 import { hostOf } from "../../../base/outbound-proxy.ts";
+import { invalid } from "../../../contract/errors/invalid.ts";
 
 type ProviderRequest = RequestOf<"PutIdentityProvider">;
 type ProviderSettings = Pick<
@@ -150,10 +150,4 @@ function isKeySet(text: string): boolean {
     // Malformed JSON and malformed keys are both invalid.
     return false;
   }
-}
-
-export function invalid(field: string, what: string): Error {
-  return refuseCall("validation_failed", {
-    violations: [`Value at '${field}' failed to satisfy constraint: Member must ${what}`],
-  });
 }

@@ -16,8 +16,8 @@ import type { Handler } from "../operation-call.ts";
 import { changeAccess } from "./change-access.ts";
 import { providerNamed } from "./entity-resource.ts";
 import { addPrincipal, type ChangeSetting } from "./plan-entities.ts";
-import { invalid } from "./provider-check.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { invalid } from "../../../contract/errors/invalid.ts";
 
 const { identityProvider, principal, signOn } = recordTables;
 const recordId = "all";

@@ -18,7 +18,7 @@ import { folderOf } from "../../../contract/references.ts";
 import { validateRequest } from "../../../contract/validate-request.ts";
 import { entityNamed } from "../entity-names.ts";
 import type { ServiceDeps } from "../deps.ts";
-import { invalid } from "../access/provider-check.ts";
+import { invalid } from "../../../contract/errors/invalid.ts";
 
 export type AccessQuery = Pick<
   RequestOf<"TestAccess">,

@@ -14,7 +14,7 @@ import {
 import { entityId, notFound, type EntityName, entityNamed } from "../entity-names.ts";
 import type { CallerInState } from "../requirements.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
-import { invalid } from "../access/provider-check.ts";
+import { invalid } from "../../../contract/errors/invalid.ts";
 
 type Deps = Pick<CallerInState, "deps">;
 

@@ -15,7 +15,6 @@ import {
   removeGrants,
   removePrincipal,
 } from "../../../core/services/access/plan-entities.ts";
-import { invalid } from "../../../core/services/access/provider-check.ts";
 import { readPage } from "../../../core/services/all-records.ts";
 import { firstSegment } from "../../../core/services/authorization/shares.ts";
 import { entityId } from "../../../core/services/entity-names.ts";
@@ -40,6 +39,7 @@ import {
   type TokenUser,
 } from "../service-token-records.ts";
 import { defaultLevel } from "./requirements.ts";
+import { invalid } from "../../../contract/errors/invalid.ts";
 
 type Description = NonNullable<ResponseOf<"CreateServiceToken">["serviceToken"]>;
 
