@@ -56,10 +56,8 @@ export interface Running {
   /** By owning service. */
   readonly secretKinds?: Readonly<Record<string, SecretKind>>;
   readonly holdings?: Holdings;
-  readonly isPrimaryIn?: Extensions["primaries"][number];
-  readonly regionCheck?: Extensions["regionChecks"][number];
-  readonly applicationKeys?: Extensions["applicationKeys"][number];
-  readonly askAboutKeys?: Extensions["keyReports"][number];
+  readonly otherRegions?: Extensions["otherRegions"];
+  readonly applicationKeys?: Extensions["applicationKeys"];
   /** Further fields of `Status`, of `/healthz`, and of the report that the health checks read. */
   readonly status?: () => Partial<StatusResponse>;
   readonly health?: () => Partial<NodeHealth>;
@@ -111,7 +109,7 @@ export interface Feature<Node = never> {
   readonly conditions?: FindConditions;
   /** The kinds that it adds to the list of what expires. */
   readonly expiries?: readonly FindExpiries[];
-  readonly watchAccess?: Extensions["watchAccess"][number];
+  readonly watchAccess?: Extensions["watchAccess"];
   readonly environments?: Extensions["environments"];
   readonly knownCallers?: Extensions["knownCallers"];
   /** Synchronous, so that no job or call runs before every feature has started. */
@@ -176,32 +174,26 @@ export function extensionsOf(features: readonly Feature[]): Extensions {
     ...features.flatMap((each) => Object.entries(each.requirements ?? {})),
   ]) as Extensions["requirements"];
   const conditions = features.flatMap((each) => each.conditions ?? []);
-  const watchAccess = features.flatMap((each) => each.watchAccess ?? []);
   return {
     requirements,
     conditions,
     expiries: features.flatMap((each) => each.expiries ?? []),
-    watchAccess,
+    watchAccess: features.find((each) => each.watchAccess)?.watchAccess,
     environments: features.find((each) => each.environments)?.environments,
     knownCallers: features.find((each) => each.knownCallers)?.knownCallers,
     secretKinds: new Map(),
     holdings: [],
-    primaries: [],
-    regionChecks: [],
-    applicationKeys: [],
-    keyReports: [],
+    otherRegions: undefined,
+    applicationKeys: undefined,
     checks: [],
   };
 }
 
 export function extend(extensions: Extensions, running: Running): void {
-  const { secretKinds = {}, holdings, isPrimaryIn, regionCheck, checks } = running;
-  const { applicationKeys, askAboutKeys } = running;
-  if (applicationKeys !== undefined) extensions.applicationKeys.push(applicationKeys);
-  if (askAboutKeys !== undefined) extensions.keyReports.push(askAboutKeys);
+  const { secretKinds = {}, holdings, otherRegions, applicationKeys, checks } = running;
+  extensions.otherRegions ??= otherRegions;
+  extensions.applicationKeys ??= applicationKeys;
   for (const [owner, kind] of Object.entries(secretKinds)) extensions.secretKinds.set(owner, kind);
   if (holdings !== undefined) extensions.holdings.push(holdings);
-  if (isPrimaryIn !== undefined) extensions.primaries.push(isPrimaryIn);
-  if (regionCheck !== undefined) extensions.regionChecks.push(regionCheck);
   if (checks !== undefined) extensions.checks.push(checks);
 }

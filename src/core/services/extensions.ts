@@ -47,16 +47,11 @@ export interface Extensions {
   /** Each key is a secret's owning service, which identifies the kind of the secret. */
   readonly secretKinds: Map<string, SecretKind>;
   readonly holdings: Holdings[];
-  readonly primaries: IsPrimaryIn[];
-  /**
-   * The server runs these checks before it stores something that replicates to the regions with the
-   * same identities, such as a share. A check throws `RefusedError` if one of those regions may not
-   * support the feature.
-   */
-  readonly regionChecks: ((call: OperationCall, feature: ReplicatedFeature) => Promise<void>)[];
-  readonly applicationKeys: ApplicationKeys[];
-  readonly keyReports: AskAboutKeys[];
-  readonly watchAccess: readonly WatchAccess[];
+  /** Replication sets this hook when it starts. */
+  otherRegions: OtherRegions | undefined;
+  /** The encryption feature sets this hook when it starts. */
+  applicationKeys: ApplicationKeys | undefined;
+  readonly watchAccess: WatchAccess | undefined;
   readonly checks: Checks[];
   readonly environments: Environments | undefined;
   readonly knownCallers: ((call: OperationCall) => CallersAround) | undefined;
@@ -229,14 +224,21 @@ export interface KeyReport {
   readonly usedAt: number | undefined;
 }
 
-/** Returns the reports by key ID, or undefined if the region does not respond. */
-export type AskAboutKeys = (
-  region: string,
-  keyIds: readonly string[],
-) => Promise<ReadonlyMap<string, KeyReport> | undefined>;
-
-/** Asks another region whether it has taken the secret over. Undefined if it does not respond. */
-export type IsPrimaryIn = (region: string, name: string) => Promise<boolean | undefined>;
+/** All that the core and the features that precede replication may ask of the linked regions. */
+export interface OtherRegions {
+  /** Asks whether the region has taken the secret over. Undefined if it does not respond. */
+  readonly isPrimaryIn: (region: string, name: string) => Promise<boolean | undefined>;
+  /** Returns the reports by key ID, or undefined if the region does not respond. */
+  readonly askAboutKeys: (
+    region: string,
+    keyIds: readonly string[],
+  ) => Promise<ReadonlyMap<string, KeyReport> | undefined>;
+  /**
+   * Throws `RefusedError` if a region with the same identities may not support the feature. Call it
+   * before you store something that replicates to those regions, such as a share.
+   */
+  readonly requireSupport: (call: OperationCall, feature: ReplicatedFeature) => Promise<void>;
+}
 
 /**
  * The core calls this hook before a change that reduces the access of `holder`, and calls the

@@ -85,7 +85,7 @@ export async function assessKeys(
   const enabled = used.filter(({ key }) => mayDo(key, "use"));
   const managed = await listManagedKeys(deps, standby);
   const keyIds = new Set([...enabled.map(({ key }) => key.id), ...managed.map(({ id }) => id)]);
-  const reports = await deps.extensions.keyReports[0]?.(standby, [...keyIds]);
+  const reports = await deps.extensions.otherRegions?.askAboutKeys(standby, [...keyIds]);
   const differences = compareStates(managed, reports);
   // The assessment has its own finding for a region that does not respond.
   const unusable = (reports ? enabled : []).flatMap(({ key, name, application }) => {

@@ -70,7 +70,7 @@ export async function askOtherRegions(
   deps: ServiceDeps,
   keyIds: readonly string[],
 ): Promise<Reports> {
-  const [ask] = deps.extensions.keyReports;
+  const ask = deps.extensions.otherRegions?.askAboutKeys;
   const asked = otherRegions(deps, deps.access.known.records).map(
     async (region) => [region, await ask?.(region, keyIds)] as const,
   );

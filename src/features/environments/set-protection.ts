@@ -31,9 +31,7 @@ export const setEnvironmentProtection: Handler<"SetEnvironmentProtection"> = (ca
     if ((secret.definition.isProtected === true) === isProtected) return {};
     if (isProtected) {
       await requireDeclaredReferences(call, folder);
-      for (const check of call.deps.extensions.regionChecks) {
-        await check(call, "protectedEnvironments");
-      }
+      await call.deps.extensions.otherRegions?.requireSupport(call, "protectedEnvironments");
     }
     if (dryRun === true) return {};
     const { name, arn } = secret;

@@ -57,7 +57,7 @@ export function grantHolderName(call: Pick<OperationCall, "deps">, text: string)
 /**
  * Checks that the share is valid, and that this region and the regions with the same identities
  * support shares. Throws `validation_failed`, `upgrade_under_way`, and the errors of
- * `regionChecks`.
+ * `OtherRegions.requireSupport`.
  */
 export async function requireShareable(
   call: OperationCall,
@@ -66,7 +66,7 @@ export async function requireShareable(
   if (level !== "list" && level !== "read") throw invalid("level", "be list or read for a share");
   if (prefix.startsWith(readersOf)) throw invalid("prefix", "be outside the folder of its readers");
   requireSupport(call.deps.group.view, "shares");
-  for (const check of call.deps.extensions.regionChecks) await check(call, "shares");
+  await call.deps.extensions.otherRegions?.requireSupport(call, "shares");
 }
 
 /** Lists the folders and secrets that a grant opens through shares, as a user writes them. */

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { since } from "../../contract/feature-levels.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
-import type { AskAboutKeys, KeyReport } from "../../core/services/extensions.ts";
+import type { KeyReport, OtherRegions } from "../../core/services/extensions.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { counterOf, type Fields } from "../../core/storage/codecs/internal-codec.ts";
 import { textOr } from "../../core/storage/codecs/message-fields.ts";
@@ -30,7 +30,10 @@ export function reportKeys(
   });
 }
 
-export function askAboutKeys({ group }: ServiceDeps, wire: RegionWire): AskAboutKeys {
+export function askAboutKeys(
+  { group }: ServiceDeps,
+  wire: RegionWire,
+): OtherRegions["askAboutKeys"] {
   return async (region, keyIds) => {
     const known = readRecord(group.view, recordTables.region, region);
     if (!known?.clusterId) return undefined;

@@ -17,7 +17,7 @@ import { identityHome } from "./identity-source.ts";
 import { requireKnown } from "./known-regions.ts";
 import { probe, reached, type RegionWire } from "./region-wire.ts";
 import { allShares } from "../../core/services/all-records.ts";
-import type { Extensions, ReplicatedFeature } from "../../core/services/extensions.ts";
+import type { OtherRegions, ReplicatedFeature } from "../../core/services/extensions.ts";
 import { areOwnersInUse } from "../../core/services/access/owners-in-use.ts";
 import { retiredRegions } from "../../core/services/authorization/retired-regions.ts";
 import { supports } from "../../core/machine/feature-level.ts";
@@ -86,7 +86,7 @@ export async function requireRegionSupport(
 export function regionCheck(
   wire: RegionWire,
   lastLevelOf: (region: string) => number,
-): Extensions["regionChecks"][number] {
+): OtherRegions["requireSupport"] {
   return async (call, feature) => {
     const { group, identity } = call.deps;
     if (feature === "shares" && (await hasShares(call))) return;

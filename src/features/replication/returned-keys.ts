@@ -106,7 +106,7 @@ export async function mergeReturnedKeys(
     }
   });
   trail.record("ReceiveIdentities", { region: follower.region });
-  extensions.applicationKeys[0]?.checkSoon();
+  extensions.applicationKeys?.checkSoon();
 }
 
 /** The source's own policy and aliases always win, so it takes only a key that it lacks. */

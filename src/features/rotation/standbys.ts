@@ -38,18 +38,17 @@ export function standbysOf(view: StateView, secret: SecretRecord): readonly stri
 
 /** Returns a finding for the first standby that has taken the secret over or does not respond. */
 export async function askStandbys(
-  { group: { view }, extensions }: ServiceDeps,
+  { group: { view }, extensions: { otherRegions } }: ServiceDeps,
   secret: SecretRecord,
 ): Promise<readonly JudgedFinding[]> {
+  if (otherRegions === undefined) return [];
   for (const region of standbysOf(view, secret)) {
-    for (const isPrimaryIn of extensions.primaries) {
-      const isPrimary = await isPrimaryIn(region, secret.name);
-      if (isPrimary === false) continue;
-      const code = isPrimary ? "taken_over" : "standby_silent";
-      const sentence = `${describeTakeover({ code, region })}. Scheduled rotations wait, because one here would break the password there. ${objectionMeanings[code].remedy}`;
-      const verdict = isPrimary ? "fails" : "untried";
-      return [{ verdict, region, sentence, objection: { code, region } }];
-    }
+    const isPrimary = await otherRegions.isPrimaryIn(region, secret.name);
+    if (isPrimary === false) continue;
+    const code = isPrimary ? "taken_over" : "standby_silent";
+    const sentence = `${describeTakeover({ code, region })}. Scheduled rotations wait, because one here would break the password there. ${objectionMeanings[code].remedy}`;
+    const verdict = isPrimary ? "fails" : "untried";
+    return [{ verdict, region, sentence, objection: { code, region } }];
   }
   return [];
 }

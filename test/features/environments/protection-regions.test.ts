@@ -68,7 +68,8 @@ describe("the protection of a replicated environment", () => {
     const wire: RegionWire = {
       ask: ({ region }, call, sent) => fleet.ask(from, region, { call, request: sent }),
     };
-    america.parts.extensions.regionChecks.push(regionCheck(wire, () => 17));
+    const requireSupport = regionCheck(wire, () => 17);
+    Object.assign(america.parts.extensions.otherRegions ?? assert.fail(), { requireSupport });
     europe.announceLevel(17);
     await assertRefused(protect(), "region_lacks_feature", {
       region: to,

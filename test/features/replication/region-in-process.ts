@@ -65,6 +65,7 @@ import type { FleetInProcess } from "./fleet-in-process.ts";
 import { until } from "../../support/waiting.ts";
 import { askAboutKeys } from "../../../src/features/replication/key-reports.ts";
 import { EncryptionInProcess } from "../encryption/encryption-in-process.ts";
+import type { OtherRegions } from "../../../src/core/services/extensions.ts";
 
 const account = "000000000000";
 
@@ -187,10 +188,14 @@ export class RegionInProcess {
     });
     extend(parts.extensions, runningLeases(this.leases));
     this.encryption = new EncryptionInProcess(this.service, () => this.machine.backup);
-    extend(parts.extensions, { askAboutKeys: askAboutKeys(parts, this.#wire) });
-    parts.extensions.primaries.push((region, secret) =>
-      new RemotePrimaries(this.#wire).isPrimaryIn(this.group.view, region, secret),
-    );
+    const otherRegions: OtherRegions = {
+      isPrimaryIn: (region, secret) =>
+        new RemotePrimaries(this.#wire).isPrimaryIn(this.group.view, region, secret),
+      askAboutKeys: askAboutKeys(parts, this.#wire),
+      // A test of mixed releases installs the real check.
+      requireSupport: async () => {},
+    };
+    extend(parts.extensions, { otherRegions });
     const requireLogin: RotationScheduler["logins"]["requireLogin"] = async (...asked) =>
       this.logins?.requireLogin(...asked);
     parts.extensions.checks.push(

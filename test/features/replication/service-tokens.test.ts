@@ -44,7 +44,8 @@ describe("a service token in a standby", () => {
     const wire: RegionWire = {
       ask: ({ region }, call, request) => fleet.ask(from, region, { call, request }),
     };
-    america.parts.extensions.regionChecks.push(regionCheck(wire, () => since.owners - 1));
+    const requireSupport = regionCheck(wire, () => since.owners - 1);
+    Object.assign(america.parts.extensions.otherRegions ?? assert.fail(), { requireSupport });
     europe.announceLevel(since.owners - 1);
 
     await assertRefused(america.call("CreateServiceToken", deploy), "region_lacks_feature");

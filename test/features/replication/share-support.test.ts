@@ -54,7 +54,8 @@ describe("a share in regions with the same identities", () => {
       ask: ({ region }, call, request) => fleet.ask(from, region, { call, request }),
     };
     // Only a whole node installs this check itself.
-    america.parts.extensions.regionChecks.push(regionCheck(wire, () => since.shares - 1));
+    const requireSupport = regionCheck(wire, () => since.shares - 1);
+    Object.assign(america.parts.extensions.otherRegions ?? assert.fail(), { requireSupport });
     await assertNeedsUpgrade(() => america.call("PutGrant", share), "region_lacks_shares");
   });
 
@@ -93,6 +94,6 @@ describe("a whole node", () => {
       },
     });
     await using _node = await startDevNode({ features: [...features, observer] });
-    assert.equal(extensions?.regionChecks.length, 1);
+    assert.ok(extensions?.otherRegions?.requireSupport);
   });
 });

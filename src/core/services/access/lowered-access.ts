@@ -12,9 +12,9 @@ export async function lowering(
   { holder, reportRemaining }: Lowering,
   change: () => Promise<unknown>,
 ): Promise<{ readonly warnings?: readonly string[] }> {
-  const watchers = reportRemaining === true ? call.deps.extensions.watchAccess : [];
-  const reports = watchers.map((watch) => watch(call, holder));
+  const { watchAccess } = call.deps.extensions;
+  const report = reportRemaining === true ? watchAccess?.(call, holder) : undefined;
   await change();
-  const warnings = (await Promise.all(reports.map((report) => report()))).flat();
+  const warnings = (await report?.()) ?? [];
   return warnings.length === 0 ? {} : { warnings };
 }

@@ -12,11 +12,11 @@ import type { OperationCall } from "../operation-call.ts";
 
 const recordId = "owners-in-use";
 
-/** Throws `upgrade_under_way`, and the errors of `regionChecks`. */
+/** Throws `upgrade_under_way`, and the errors of `OtherRegions.requireSupport`. */
 export async function requireOwnersSupported(call: OperationCall): Promise<void> {
   requireSupport(call.deps.group.view, "owners");
   if (areOwnersInUse(call.deps.access.known.records)) return;
-  for (const check of call.deps.extensions.regionChecks) await check(call, "owners");
+  await call.deps.extensions.otherRegions?.requireSupport(call, "owners");
 }
 
 export function areOwnersInUse(records: RecordReader): boolean {

@@ -48,7 +48,7 @@ export async function findDependents(
     if (!byName.has(secret.name) && isWanted(secret)) byName.set(secret.name, secret);
     if (byName.size >= most) break;
   }
-  const hasData = deps.extensions.applicationKeys[0]?.describe(key.id).lastUsedDate !== undefined;
+  const hasData = deps.extensions.applicationKeys?.describe(key.id).lastUsedDate !== undefined;
   return { secrets: [...byName.values()], hasData };
 }
 

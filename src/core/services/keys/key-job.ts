@@ -86,7 +86,7 @@ export class KeyJob extends BackgroundJob {
     await this.#change(key, (current, plan) => {
       last.isRotated = isDue(current);
       if (!last.isRotated) return current;
-      services.extensions.applicationKeys[0]?.planRotation({ key: current, ...plan }, "schedule");
+      services.extensions.applicationKeys?.planRotation({ key: current, ...plan }, "schedule");
       return rotated({ key: current, ...plan }, { keyring, destroysRetired: false });
     });
     if (last.isRotated) services.trail.record("RotateKey", { keyId: key.id });
@@ -103,7 +103,7 @@ export class KeyJob extends BackgroundJob {
       if (!last.isOver) return waited;
       for (const alias of key.aliases) records.remove(keyAlias, alias);
       records.remove(keyRewrap, key.id);
-      this.#deps.services.extensions.applicationKeys[0]?.planDestruction({ key, records, now });
+      this.#deps.services.extensions.applicationKeys?.planDestruction({ key, records, now });
       return destroyed(waited);
     });
     if (last.isOver) this.#deps.services.trail.record("DeleteKey", { keyId: pending.id });

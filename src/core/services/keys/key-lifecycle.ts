@@ -69,7 +69,7 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
   const names = dependents.secrets.map(({ name }) => name);
   const secrets = names.filter(nameVisibleTo(call)).slice(0, maxNamed);
   const replicas = secrets.flatMap((name) => ruleReplicasOf(deps, name));
-  const [applicationKeys] = deps.extensions.applicationKeys;
+  const { applicationKeys } = deps.extensions;
   if (names.length > 0 && !force) {
     const unnamed = names.length - secrets.length;
     throw refuseCall("kms_key_in_use", {

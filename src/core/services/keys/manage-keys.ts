@@ -51,7 +51,7 @@ export const createKey: Handler<"CreateKey"> = async (call, request) => {
     requireRepairable(call, created);
     const named = aliasName === undefined ? created : giveAlias(records, created, aliasName);
     putKey(records, named, createdAt);
-    deps.extensions.applicationKeys[0]?.planCreation({ key: named, records, now: createdAt });
+    deps.extensions.applicationKeys?.planCreation({ key: named, records, now: createdAt });
     return named;
   });
   call.subject.key = { arn: keyArn(identity, key.id) };
@@ -242,6 +242,6 @@ function keyView(deps: OperationCall["deps"], key: Key): KeyMetadata {
     })),
     tags: key.tags,
     rewrapping: records.get(recordTables.keyRewrap, id) !== undefined,
-    ...deps.extensions.applicationKeys[0]?.describe(id),
+    ...deps.extensions.applicationKeys?.describe(id),
   };
 }

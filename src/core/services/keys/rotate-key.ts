@@ -25,7 +25,7 @@ import { recordTables } from "../../storage/codecs/record-tables.ts";
  */
 export const rotateKeyOnDemand: Handler<"RotateKeyOnDemand"> = async (call, request) => {
   const { keyId, destroyRetired = false, force } = request;
-  const [applicationKeys] = call.deps.extensions.applicationKeys;
+  const { applicationKeys } = call.deps.extensions;
   const unforced = destroyRetired ? "destruction" : "request";
   let forApplications: ApplicationRotation | undefined;
   const key = await changeKey(call, { action: "RotateKeyOnDemand", keyId }, (plan) => {

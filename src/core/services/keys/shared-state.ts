@@ -98,7 +98,7 @@ async function isDestroyedByManager(deps: ServiceDeps, key: Key): Promise<boolea
   const records = recordsIn(deps.group.view);
   const region = managerElsewhere(deps, records, key);
   if (region === undefined || !isRevoked(records, key)) return false;
-  const reports = await deps.extensions.keyReports[0]?.(region, [key.id]);
+  const reports = await deps.extensions.otherRegions?.askAboutKeys(region, [key.id]);
   return reports?.get(key.id)?.state === "Destroyed";
 }
 
