@@ -111,7 +111,6 @@ export interface Feature<Node = never> {
   readonly expiries?: readonly FindExpiries[];
   readonly watchAccess?: Extensions["watchAccess"];
   readonly environments?: Extensions["environments"];
-  readonly knownCallers?: Extensions["knownCallers"];
   /** Synchronous, so that no job or call runs before every feature has started. */
   readonly start: (node: Node) => Running;
 }
@@ -180,7 +179,6 @@ export function extensionsOf(features: readonly Feature[]): Extensions {
     expiries: features.flatMap((each) => each.expiries ?? []),
     watchAccess: features.find((each) => each.watchAccess)?.watchAccess,
     environments: features.find((each) => each.environments)?.environments,
-    knownCallers: features.find((each) => each.knownCallers)?.knownCallers,
     secretKinds: new Map(),
     holdings: [],
     otherRegions: undefined,

@@ -20,7 +20,6 @@ import type { ServiceDeps } from "./deps.ts";
 import { owningServiceOf } from "../secrets/owning-service.ts";
 import type { NamedPerson } from "./authorization/persons.ts";
 import type { NodeReport, Verdict } from "../../contract/health/finding.ts";
-import type { Principal } from "../access/principal.ts";
 import type { FindExpiries } from "./expiries.ts";
 import type { Key } from "../../generated/record-types.ts";
 import type { PlannedRecords } from "./change-records.ts";
@@ -54,21 +53,7 @@ export interface Extensions {
   readonly watchAccess: WatchAccess | undefined;
   readonly checks: Checks[];
   readonly environments: Environments | undefined;
-  readonly knownCallers: ((call: OperationCall) => CallersAround) | undefined;
 }
-
-/**
- * Lists the principals and people whose access to the folder ListSecretAccess would test. Returns
- * undefined if the current caller may not call ListSecretAccess on the folder's definition.
- * `isPartial` is true if the list may lack entries because the current caller may not see them.
- */
-export type CallersAround = (folder: string) => Promise<
-  | {
-      readonly callers: readonly (readonly [name: string, Principal])[];
-      readonly isPartial: boolean;
-    }
-  | undefined
->;
 
 /**
  * Describes what a command or a batch is about to do to one secret. Applying `steps` turns the

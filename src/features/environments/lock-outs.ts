@@ -14,7 +14,6 @@ import { contains, sourcePrefix } from "../../core/access/grant-scope.ts";
 import type { Principal } from "../../core/access/principal.ts";
 import type { Authorize } from "../../core/services/authorization/authorization.ts";
 import { effectivePolicies } from "../../core/services/authorization/effective-policies.ts";
-import type { CallersAround } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { predicting } from "../../core/services/prediction/predict.ts";
 import { isMet, required, type CallerInState } from "../../core/services/requirements.ts";
@@ -25,6 +24,7 @@ import { ownFolder } from "./snapshot.ts";
 import { isDescribable, toRead, type Version } from "./sources.ts";
 import { type Graph, findVisible } from "./graph.ts";
 import type { LockedOutReader } from "./shared/affected-environments.ts";
+import { knownCallers, type CallersAround } from "../../core/services/prediction/known-callers.ts";
 
 /** This limit is documented in docs/reference/limits.md. */
 export const readerSearchMs = 2_000;
@@ -67,7 +67,7 @@ interface Search {
 
 /** One instance serves all environments of a batch, and lists the principals only once. */
 export class ReaderSearch {
-  readonly #callersAround: CallersAround | undefined;
+  readonly #callersAround: CallersAround;
   /**
    * Remembers for each principal one need that it does not meet now. The principal is no reader of
    * any other environment with this need, so the search can skip it there.
@@ -76,7 +76,7 @@ export class ReaderSearch {
 
   /** The search covers the principals that the caller of `inspector` may inspect. */
   constructor(inspector: OperationCall) {
-    this.#callersAround = inspector.deps.extensions.knownCallers?.(inspector);
+    this.#callersAround = knownCallers(inspector);
   }
 
   /** Finds the principals that meet every present need, but not every added one. */
@@ -91,7 +91,7 @@ export class ReaderSearch {
     const { deps, caller } = before.state.call;
     const slices = new WorkSlices(deps.clock, caller.deadlineMs);
     const home = ownFolder(after.snapshot).prefix;
-    const candidates = await this.#callersAround?.(home);
+    const candidates = await this.#callersAround(home);
     if (candidates === undefined) return { lockOuts: [], isComplete: false };
     // The search tries the secrets outside the environment's own folder first. If a principal may
     // not read `shared/HOST`, `#deniedSecrets` records that name, and the search can skip the

@@ -13,7 +13,7 @@ import { contentsOf, readPage } from "../../core/services/all-records.ts";
 import { holdersNamed, requesterName } from "../../core/services/authorization/grant-holders.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
 import type { AuthorizedCall, Handler, OperationCall } from "../../core/services/operation-call.ts";
-import { addGrant, isDeniedSecret, mayOnFolder } from "./folders.ts";
+import { addGrant, isDeniedSecret } from "./folders.ts";
 import { remainingAccess } from "./remaining-access.ts";
 import {
   allTables,
@@ -33,6 +33,7 @@ import { holderName, needHolder } from "../../core/services/access/holder-names.
 import { findMissingSources } from "./missing-sources.ts";
 import { alsoOpens } from "./shares.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
+import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 
 const maxBreakGlassSeconds = 3_600;
 const maxPending = 10;

@@ -1,7 +1,6 @@
 // All that the node and other features may import from this feature, besides its declaration.
-export { addGrant, isDeniedSecret, isInForce, mayOnFolder } from "./folders.ts";
+export { addGrant, isDeniedSecret, isInForce } from "./folders.ts";
 export { givenBy, maySeeGrant } from "./given-grants.ts";
 export { grantView } from "./list-grants.ts";
-export { manageGrantOf, ownGrantOf, ownsAnyFolder } from "./delegation.ts";
 export { listReceivedBy } from "./service-token-credentials.ts";
 export { isShareNeeded } from "./share-needs.ts";

@@ -21,7 +21,7 @@ import {
 import type { PlannedRecords } from "../../core/services/change-records.ts";
 import { nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
-import { mayOnFolder, parsePrefix } from "./folders.ts";
+import { parsePrefix } from "./folders.ts";
 import {
   closeRequest,
   idAt,
@@ -36,6 +36,7 @@ import { findMissingSources } from "./missing-sources.ts";
 import { alsoOpens } from "./shares.ts";
 import { requestedTerms } from "./targets.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
+import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 
 const { approvalRules: table, accessRequest: requests } = recordTables;
 const maxFolders = 1_000;

@@ -1,6 +1,5 @@
 // Decides who may give access to a folder. Nobody gives what they could not give themselves: the
 // caller either manages the folder, or is an administrator who may write the holder's policies.
-import { includesLevel } from "../../core/access/grant-policy.ts";
 import {
   personIdsOf,
   personOf,
@@ -8,10 +7,8 @@ import {
   type Principal,
 } from "../../core/access/principal.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { Grant } from "../../generated/record-types.ts";
 import { toChangePolicy, toGrantAll } from "../../core/services/access/delegation.ts";
 import { entityOfHolder, holderName } from "../../core/services/access/holder-names.ts";
-import { effectivePolicies } from "../../core/services/authorization/effective-policies.ts";
 import { isNamedBy, personNamed } from "../../core/services/authorization/persons.ts";
 import { callersNamed } from "../../core/services/prediction/callers.ts";
 import {
@@ -25,6 +22,7 @@ import {
 } from "../../core/services/requirements.ts";
 import { isCircumvention, isDeniedInside, withSources, type Gift } from "./giver-limits.ts";
 import { folderResource } from "../../core/services/access/folder-resource.ts";
+import { listManaging, manageGrantOf, ownGrantOf } from "../../core/services/access/held-grants.ts";
 
 /** `prefix` is in its stored form. */
 export function onFolder(scope: Scope, prefix: string | undefined): Permission {
@@ -109,46 +107,6 @@ function toAdminister(scope: Scope, holder: string | undefined): Iterable<Requir
 export function requireMayEndOwnership(scope: Scope, holder: string, prefix: string): void {
   if (ownGrantOf(scope, prefix) !== undefined || isMet(scope, toAdminister(scope, holder))) return;
   throw refuseCall("owner_required", {});
-}
-
-/** The grant by which the caller manages the folder for long enough, and without a boundary. */
-export function manageGrantOf(
-  call: CallerInState,
-  prefix: string,
-  until: number,
-): Grant | undefined {
-  return listManaging(call, prefix).find(({ expiresAt = Infinity }) => expiresAt >= until);
-}
-
-function listManaging(call: CallerInState, prefix: string): readonly Grant[] {
-  return listDelegable(call).filter(
-    (grant) => includesLevel(grant.level, "manage") && prefix.startsWith(grant.prefix),
-  );
-}
-
-/** The grant by which the caller owns the folder permanently, and without a boundary. */
-export function ownGrantOf(call: CallerInState, prefix: string): Grant | undefined {
-  return listDelegable(call).find((grant) => isOwnership(grant) && prefix.startsWith(grant.prefix));
-}
-
-export function ownsAnyFolder(call: CallerInState): boolean {
-  return listDelegable(call).some(isOwnership);
-}
-
-function isOwnership({ level, expiresAt }: Grant): boolean {
-  return level === "own" && expiresAt === undefined;
-}
-
-/** Returns the caller's grants, except those from access requests. A boundary leaves none. */
-function listDelegable({
-  deps: { access },
-  caller: { principal },
-}: CallerInState): readonly Grant[] {
-  const effective = effectivePolicies(principal, access.known, access.clock.now());
-  if (typeof effective === "string" || effective.boundary) return [];
-  return effective.identity
-    .flatMap((each) => ("grant" in each ? each.grant : []))
-    .filter((grant) => !grant.isRequested);
 }
 
 /** Whether the holder is the caller itself, and not a group or a role that it shares. */

@@ -1,12 +1,11 @@
 // The folders and holders that a request names, and the records of grants.
 import { folderPrefix, secretOf } from "../../core/access/grant-scope.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { policyAction, type OperationName } from "../../contract/operations.ts";
+import { policyAction } from "../../contract/operations.ts";
 import type { Grant, GrantHolder, HolderGrants } from "../../generated/record-types.ts";
 import type { RecordTable } from "../../core/storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
 import { isMet, unlessDenied, type CallerInState } from "../../core/services/requirements.ts";
-import { folderResource } from "../../core/services/access/folder-resource.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
 
 /** Throws `validation_failed`. */
@@ -28,15 +27,6 @@ export function isDeniedSecret(call: CallerInState, prefix: string): boolean {
   if (secret === undefined) return false;
   const resource = { named: secret.name, arn: secret.arn, secret };
   return !isMet(call, [unlessDenied({ action: policyAction("DescribeSecret"), resource })]);
-}
-
-/** Whether the caller is allowed the operation's action on a folder. */
-export function mayOnFolder(
-  call: CallerInState,
-  operation: OperationName,
-  prefix: string,
-): boolean {
-  return isMet(call, [{ action: policyAction(operation), resource: folderResource(call, prefix) }]);
 }
 
 export function isInForce({ expiresAt = Infinity }: Grant, now: number): boolean {

@@ -16,10 +16,11 @@ import {
   own as ownPermission,
   type CallerInState,
 } from "../../core/services/requirements.ts";
-import { isDeniedSecret, isInForce, mayOnFolder } from "./folders.ts";
+import { isDeniedSecret, isInForce } from "./folders.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import { holderOfGrant, isShare } from "../../core/services/authorization/shares.ts";
+import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 
 /** Tests `displayName`, under which a grant or an approval records its maker. */
 export function makerTest(records: RecordReader, holder: string): (name: string) => boolean {

@@ -19,9 +19,8 @@ import type { OperationCall } from "../../core/services/operation-call.ts";
 import { asItself, callersNamed, callersOfPerson } from "../../core/services/prediction/callers.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { mayOnFolder } from "./folders.ts";
 import { isCircumvention, isDeniedInside } from "./giver-limits.ts";
-import { folderResource } from "../../core/services/access/folder-resource.ts";
+import { folderResource, mayOnFolder } from "../../core/services/access/folder-resource.ts";
 
 export class HolderLimits {
   readonly #call: OperationCall;

@@ -26,7 +26,6 @@ import { closingCommand, makerTest, maySeeGrant } from "./given-grants.ts";
 import { warningsFor } from "./grant-warnings.ts";
 import { remainingAccess } from "./remaining-access.ts";
 import { allTables, closeRequest, stepOf } from "../../core/services/access/request-records.ts";
-import { manageGrantOf } from "./delegation.ts";
 import { revokedPrefix, targetOf } from "./targets.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { displayName, holderName, needHolder } from "../../core/services/access/holder-names.ts";
@@ -47,6 +46,7 @@ import {
 } from "../../core/services/access/owners-in-use.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
+import { manageGrantOf } from "../../core/services/access/held-grants.ts";
 
 export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const { level, dryRun } = request;

@@ -9,10 +9,10 @@ import {
   isAmong,
 } from "../../core/services/authorization/grant-holders.ts";
 import type { CallerInState } from "../../core/services/requirements.ts";
-import { mayOnFolder } from "./folders.ts";
 import { makerTest } from "./given-grants.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { commandWithout } from "../../core/services/regions/access-changes.ts";
+import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 
 export interface RevokedHolder {
   readonly holder: string;

@@ -26,7 +26,7 @@ import {
   type RequirementTable,
   type Scope,
 } from "../../core/services/requirements.ts";
-import { folderIn, isInForce, mayOnFolder } from "./folders.ts";
+import { folderIn, isInForce } from "./folders.ts";
 import { isCircumvention } from "./giver-limits.ts";
 import { findRequest, isByCaller } from "../../core/services/access/request-records.ts";
 import { innerFolders, revokedPrefix, targetOf } from "./targets.ts";
@@ -40,7 +40,7 @@ import {
   soleCaller,
   toDelegate,
 } from "./delegation.ts";
-import { folderResource } from "../../core/services/access/folder-resource.ts";
+import { folderResource, mayOnFolder } from "../../core/services/access/folder-resource.ts";
 
 async function targetIn(scope: Scope, request: { readonly prefix?: string | undefined }) {
   return request.prefix === undefined ? undefined : (await targetOf(scope, request)).prefix;

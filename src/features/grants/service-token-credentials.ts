@@ -16,8 +16,6 @@ import type { CallerInState } from "../../core/services/requirements.ts";
 import type { RecordTable } from "../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { Grant } from "../../generated/record-types.ts";
-import { ownGrantOf } from "./delegation.ts";
-import { mayOnFolder } from "./folders.ts";
 import { makerTest, type GivenGrant } from "./given-grants.ts";
 import {
   isUsable,
@@ -27,6 +25,8 @@ import {
   type Credential,
   type TokenUser,
 } from "./service-token-records.ts";
+import { ownGrantOf } from "../../core/services/access/held-grants.ts";
+import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 
 interface NewCredential {
   /** These fields go into the response, and are never stored as they are. */

@@ -23,11 +23,12 @@ import type { OperationCall } from "../../core/services/operation-call.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { someOf } from "../../base/text.ts";
-import { isInForce, mayOnFolder } from "./folders.ts";
+import { isInForce } from "./folders.ts";
 import { maySeeGrant } from "./given-grants.ts";
 import { listSourcesByEnvironment } from "./missing-sources.ts";
 import { holderName } from "../../core/services/access/holder-names.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
+import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 
 /**
  * A share opens the source `prefix` to everyone who has a grant on the folder `readersOf`. `prefix`

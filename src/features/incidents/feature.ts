@@ -11,7 +11,6 @@ import { grants } from "../grants/feature.ts";
 import { incidentRequirements } from "./requirements.ts";
 import { exposureChecks } from "./exposure-check.ts";
 import { startRecordingStolenValues } from "./record-stolen-values.ts";
-import { knownCallers } from "./known-callers.ts";
 import { proposals } from "../proposals/feature.ts";
 import { rotation } from "../rotation/feature.ts";
 import { environments } from "../environments/feature.ts";
@@ -29,7 +28,6 @@ export const incidentHandlers = handlersIn(
 export const incidents = defineFeature({
   name: "incidents",
   needs: [encryption, environments, grants, proposals, rotation],
-  knownCallers,
   requirements: incidentRequirements,
   start(node: NodeParts) {
     const job = startRecordingStolenValues(node);

@@ -3,7 +3,7 @@ import type { Holding } from "../../generated/public-contract.ts";
 import { prefixText } from "../../core/access/grant-scope.ts";
 import { holdersNamed } from "../../core/services/authorization/grant-holders.ts";
 import { commandWithout } from "../../core/services/regions/access-changes.ts";
-import { mayOnFolder, givenBy, listReceivedBy } from "../grants/api.ts";
+import { givenBy, listReceivedBy } from "../grants/api.ts";
 import type { ApprovalRule, IdentityProvider, Person } from "../../generated/record-types.ts";
 import { maySeePeople } from "../../core/services/access/unmatched-names.ts";
 import { allOf, contentsOf } from "../../core/services/all-records.ts";
@@ -22,6 +22,7 @@ import { isMet, own } from "../../core/services/requirements.ts";
 import { isBehind, type Who } from "../../core/services/prediction/who.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
+import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 
 export async function leftBehind(
   call: OperationCall,

@@ -1,58 +1,43 @@
 // The callers of identity providers, for ListSecretAccess: workloads, people and groups.
 import type { IdentityProvider, PrincipalRecord } from "../../generated/record-types.ts";
-import { allOf, contentsOf } from "../../core/services/all-records.ts";
-import { providerOfHolder } from "../../core/services/authorization/grant-holders.ts";
 import { webIdentityOf } from "../../core/services/authorization/outside-identity.ts";
-import { issuerOf, personNamed, shownPerson } from "../../core/services/authorization/persons.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { entityId } from "../../core/services/entity-names.ts";
-import { allTables } from "../../core/services/access/request-records.ts";
 import {
   asItself,
   callersOfPerson,
   throughEachBinding,
 } from "../../core/services/prediction/callers.ts";
 import type { AccessPath, AccessPaths, Candidate } from "./access-paths.ts";
-import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { listOutsiders } from "../../core/services/prediction/known-callers.ts";
+import type { Principal } from "../../core/access/principal.ts";
 
 /** `principals`: those that the caller may see. */
 export async function outsiders(
   deps: ServiceDeps,
   principals: readonly PrincipalRecord[],
 ): Promise<readonly Candidate[]> {
-  const { view } = deps.group;
-  const { records } = deps.access.known;
   const byId = new Map(principals.map((each) => [each.uniqueId, each]));
-  const all = (await allOf(view, recordTables.identityProvider)).map(([provider]) => provider);
-  const providers = all.map((provider) => ({
-    ...provider,
-    identities: provider.identities.filter(
-      ({ uniqueId }) => byId.get(uniqueId)?.disabled === false,
-    ),
-  }));
-  const candidates = new Map<string, Candidate[1]>();
-  for (const provider of providers) {
-    candidates.set(`provider/${provider.name}`, (paths) => ofTokens(deps, provider, byId, paths));
-  }
-  for (const { grants } of allTables) {
-    for await (const [{ holder }] of contentsOf(view, grants)) {
-      const provider = providers.find(({ name }) => name === providerOfHolder(holder));
-      if (provider === undefined || personNamed(records, holder)?.grantee) continue;
-      candidates.set(holder, (paths) => ofGrants(deps, provider, holder, paths));
+  return Array.from(await listOutsiders(deps, principals), ([name, outsider]): Candidate => {
+    const { provider } = outsider;
+    switch (outsider.kind) {
+      case "tokens":
+        return [name, (paths) => ofTokens(deps, provider, byId, paths)];
+      case "holder":
+        return [name, (paths) => ofGrants(deps, provider, name, paths)];
+      case "person":
+        return [name, (paths) => ofEach(callersOfPerson(deps, provider, outsider.person), paths)];
     }
-  }
-  for await (const [person] of contentsOf(view, recordTables.person)) {
-    const provider = providers.find((each) => issuerOf(each) === person.issuer);
-    if (provider === undefined) continue;
-    candidates.set(shownPerson(records, provider, person), async (paths) => {
-      const found: AccessPath[] = [];
-      for (const each of callersOfPerson(deps, provider, person)) {
-        found.push(...(await paths.of(each)));
-      }
-      return found;
-    });
-  }
-  return [...candidates];
+  });
+}
+
+async function ofEach(
+  callers: readonly Principal[],
+  paths: AccessPaths,
+): Promise<readonly AccessPath[]> {
+  const found: AccessPath[] = [];
+  for (const each of callers) found.push(...(await paths.of(each)));
+  return found;
 }
 
 /** The holders of a provider's tokens, and its bindings. */

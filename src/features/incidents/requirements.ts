@@ -11,12 +11,12 @@ import {
   type Scope,
   listing,
 } from "../../core/services/requirements.ts";
-import { secretResource } from "../../core/services/secrets/requirements.ts";
 import { toGrant } from "../../core/services/access/delegation.ts";
 import { onEntity } from "../../core/services/access/entity-resource.ts";
 import { entityOfWho } from "../../core/services/prediction/who.ts";
 import { findKey, keyResource, keySearch } from "../../core/services/keys/find-key.ts";
 import { keyAskedAbout } from "./key-question.ts";
+import { toListAccess } from "../../core/services/prediction/known-callers.ts";
 
 function targetOf(scope: Scope, who: string | undefined): EntityName | undefined {
   return who === undefined ? undefined : entityOfWho(scope, who);
@@ -51,9 +51,7 @@ export const incidentRequirements: RequirementTable<
       yield own({ ...scope, operation: "GetKeyPolicy" }, key);
       return;
     }
-    const resource = secretResource(scope, request);
-    yield own(scope, resource);
-    yield own({ ...scope, operation: "GetResourcePolicy" }, resource);
+    yield* toListAccess(scope, request);
   },
   SummarizeAudit: onRegion,
   // Each secret also needs DescribeSecret, and is reported as denied without it.

@@ -1,14 +1,13 @@
 // ListSecretAccess: tries the call as every kind of caller that the region can authenticate.
 import { levelFor, rankOf } from "../../core/access/grant-policy.ts";
-import { includesSecret, prefixText, secretPrefix } from "../../core/access/grant-scope.ts";
+import { includesSecret, prefixText } from "../../core/access/grant-scope.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
 import { operations, type RequestOf } from "../../contract/operations.ts";
-import type { GrantHolder, PrincipalRecord } from "../../generated/record-types.ts";
+import type { GrantHolder } from "../../generated/record-types.ts";
 import { keyIdOf } from "../../core/secrets/data-keys.ts";
 import { isHolder } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { keyRefsOf } from "../../core/secrets/versions.ts";
-import { accessRequirements } from "../../core/services/access/requirements.ts";
 import { allOf, allShares } from "../../core/services/all-records.ts";
 import {
   byAddress,
@@ -20,18 +19,10 @@ import type { ServiceDeps } from "../../core/services/deps.ts";
 import { environmentNeeds } from "../../core/services/dispatch/requirements.ts";
 import { operationOf, simulatedRequest } from "../../core/services/dispatch/simulated-request.ts";
 import { entityId } from "../../core/services/entity-names.ts";
-import { mayOnFolder, manageGrantOf } from "../grants/api.ts";
 import { chosenKey } from "../../core/services/keys/key-use.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { asItself } from "../../core/services/prediction/callers.ts";
-import {
-  isMet,
-  own,
-  required,
-  unlessDenied,
-  type Requirement,
-} from "../../core/services/requirements.ts";
 import { findSecret, lookUpSecret } from "../../core/services/secrets/find-secret.ts";
 import { AccessPaths, type AccessPath, type Candidate, type WantedCall } from "./access-paths.ts";
 import { outsiders } from "./outside-callers.ts";
@@ -42,6 +33,7 @@ import { needKey } from "../../core/services/keys/change-key.ts";
 import { keySearch } from "../../core/services/keys/find-key.ts";
 import { keyAskedAbout, keyOperation } from "./key-question.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
+import { sightOf } from "../../core/services/prediction/known-callers.ts";
 
 const maxPage = { entries: 1_000, ms: 1_000 };
 
@@ -78,7 +70,9 @@ export const listSecretAccess: Handler<"ListSecretAccess"> = async (call, reques
   const endMs = deps.clock.monotonicMs() + maxPage.ms;
   let nextToken: string | undefined;
   for (const [principal, find] of left) {
-    const found = distinct((await find(paths)).map(sight.shown));
+    const found = distinct(
+      (await find(paths)).map((path) => (sight.isRedacted ? redacted(path) : path)),
+    );
     const token = deps.access.known.principal(principal)?.record.serviceToken;
     const named = token && { serviceToken: `${token.name} of ${token.folder}` };
     entries.push(...found.map((path) => ({ principal, ...named, ...path })));
@@ -153,42 +147,10 @@ function secretOperation(action = "GetSecretValue") {
   throw invalid("action", "be an action on one secret, such as secretsmanager:PutSecretValue");
 }
 
-function toTest(call: OperationCall, record: PrincipalRecord): readonly Requirement[] {
-  return [...required(accessRequirements, call, "TestAccess", { principal: entityId(record) })];
-}
-
 function policiesOf(call: OperationCall, secret: SecretRecord): readonly (string | undefined)[] {
   const keys = [secret.kmsKeyId, ...keyRefsOf(secret.versions).map(keyIdOf)];
   const ofKeys = keys.map((each) => chosenKey(call, each)?.policy);
   return [call.deps.group.view.resourcePolicy(secret.name), ...ofKeys];
-}
-
-interface Sight {
-  readonly sees: (record: PrincipalRecord) => boolean;
-  readonly seesHolders: boolean;
-  readonly shown: (path: AccessPath) => AccessPath;
-}
-
-/** The secret's manager sees everyone whom no Deny hides from it, but not their policies. */
-export function sightOf(call: OperationCall, name: string, all: readonly PrincipalRecord[]): Sight {
-  const prefix = secretPrefix(name);
-  const isManager = manageGrantOf(call, prefix, 0) !== undefined;
-  const may = (needed: readonly Requirement[]): boolean =>
-    isMet(
-      call,
-      isManager ? needed.map((each) => ("action" in each ? unlessDenied(each) : each)) : needed,
-    );
-  const toSeeProviders = own({ operation: "ListIdentityProviders", context: {} });
-  const isRedacted =
-    isManager && !isMet(call, [toSeeProviders, ...all.flatMap((each) => toTest(call, each))]);
-  return {
-    sees: (record: PrincipalRecord) => may(toTest(call, record)),
-    seesHolders:
-      may([toSeeProviders]) &&
-      mayOnFolder(call, "ListGrants", prefix) &&
-      mayOnFolder(call, "ListApprovalRules", prefix),
-    shown: (path: AccessPath) => (isRedacted ? redacted(path) : path),
-  };
 }
 
 function redacted({ through, reasons, conditions }: AccessPath): AccessPath {

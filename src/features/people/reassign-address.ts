@@ -28,10 +28,10 @@ import type { PlannedRecords } from "../../core/services/change-records.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { commandWithout } from "../../core/services/regions/access-changes.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { addGrant, isInForce, mayOnFolder, maySeeGrant } from "../grants/api.ts";
+import { addGrant, isInForce, maySeeGrant } from "../grants/api.ts";
 import { needPerson } from "./manage-people.ts";
 import { mergePerson } from "./merge-persons.ts";
-import { folderResource } from "../../core/services/access/folder-resource.ts";
+import { folderResource, mayOnFolder } from "../../core/services/access/folder-resource.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
 
 export const reassignAddress: Handler<"ReassignAddress"> = async (call, request) => {

@@ -9,7 +9,6 @@ import { isMet, required, toList } from "../../core/services/requirements.ts";
 import { resourceOfEvent } from "../../core/services/secrets/find-secret.ts";
 import { toSeeEvent } from "../../core/services/secrets/requirements.ts";
 import { overlaps } from "../../core/access/grant-scope.ts";
-import { mayOnFolder } from "../grants/api.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { WebhookEvent } from "../../core/services/conditions.ts";
 import { webhookNames } from "../../core/services/cluster/webhook-names.ts";
@@ -17,6 +16,7 @@ import { displayName } from "../../core/services/access/holder-names.ts";
 import { applicationOf, webhookRequirements } from "./requirements.ts";
 import { regionRequirements } from "../replication/api.ts";
 import { maySeeDefinition, findReachedEnvironments } from "../environments/api.ts";
+import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 
 export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[] {
   return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);

@@ -21,7 +21,7 @@ import {
 } from "../../core/services/requirements.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { ownGrantOf, ownsAnyFolder } from "../grants/api.ts";
+import { ownGrantOf, ownsAnyFolder } from "../../core/services/access/held-grants.ts";
 
 type Operation = OperationOf<"Webhooks">;
 

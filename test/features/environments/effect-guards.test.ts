@@ -8,16 +8,7 @@ import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { assertRefused, callerOf } from "../../core/services/service-node.ts";
 import { allow, deny } from "../replication/protected-fleet.ts";
-import {
-  define,
-  denyOn,
-  duringListing,
-  openShop,
-  put,
-  times,
-  unreadable,
-  type Shop,
-} from "./shop.ts";
+import { define, denyOn, duringListing, openShop, put, unreadable, type Shop } from "./shop.ts";
 
 const remove = (name: string): SecretChange => ({ name, action: "delete" });
 const auditedNames = ({ reads = [] }: RequestSubject) =>
@@ -144,24 +135,21 @@ describe("the effect of a batch", () => {
     assert.equal(omittedEnvironments, 1);
   });
 
-  /** Plans an include that locks out 1,001 readers, whose names have the given length. */
-  async function lockOutMany(nameLength: number) {
-    const reader = await shop.user(unreadable("keys/"));
-    const names = times(1_001, (at) => String(at).padStart(nameLength, "u"));
-    const callers = new Map(names.map((name) => [name, reader]));
-    const knownCallers = () => async () => ({ callers, isPartial: false });
-    Object.assign(shop.parts.extensions, { knownCallers });
-    return plan([define("dev/", { include: ["shared/", "keys/"] })]);
+  /** Plans an include of `folder` that locks out 1,001 readers. */
+  async function lockOutMany(folder: string) {
+    await shop.store(put(`${folder}TOKEN`));
+    await shop.users(1_001, unreadable("vault/"));
+    return plan([define("dev/", { include: ["shared/", folder] })]);
   }
 
   it("names 1,000 readers who are locked out, and counts the rest", async () => {
-    const { lockedOut, omittedLockOuts } = await lockOutMany(4);
+    const { lockedOut, omittedLockOuts } = await lockOutMany("vault/");
     assert.equal(lockedOut?.length, 1_000);
     assert.equal(omittedLockOuts, 1);
   });
 
   it("counts an environment whose findings exceed 1 MiB", async () => {
-    const { environments, omittedEnvironments } = await lockOutMany(1_100);
+    const { environments, omittedEnvironments } = await lockOutMany(`vault/${"long".repeat(122)}/`);
     assert.equal(environments?.length, 0);
     assert.equal(omittedEnvironments, 1);
   });

@@ -183,12 +183,7 @@ describe("a protected environment", () => {
   it("finds such a reader even if the machine stalls during the search", async () => {
     await share("keys/");
     await shop.user(unreadable("keys/"));
-    const { knownCallers = assert.fail() } = shop.parts.extensions;
-    const stalling: typeof knownCallers = (call) => (folder) => {
-      shop.clock.advance(2_100);
-      return knownCallers(call)(folder);
-    };
-    Object.assign(shop.parts.extensions, { knownCallers: stalling });
+    shop.beforeListingPrincipals(() => shop.clock.advance(2_100));
     await assert.rejects(shop.batch({ changes: [toMail] }), /1 of its readers could not read/);
   });
 
@@ -338,9 +333,8 @@ describe("a protected environment", () => {
   }
 
   it("audits a write as not checked if not every reader was tried", async () => {
-    Object.assign(shop.parts.extensions, {
-      knownCallers: () => async () => ({ callers: [], isPartial: true }),
-    });
+    await shop.users(1_001);
+    shop.beforeListingPrincipals(() => shop.clock.advance(2_100));
     assert.ok((await auditOf({ changes: [put("dev/NEW")] })).protection?.isProtectionUnchecked);
   });
 

@@ -3,11 +3,16 @@ import { randomUUID } from "node:crypto";
 import type { DraftOf } from "../../../src/contract/operations.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
-import { addUser } from "../../core/services/access/known-user.ts";
+import { addUser, callOn } from "../../core/services/access/known-user.ts";
 import { announceOn } from "../../core/services/announced-members.ts";
 import { serviceNode } from "../../core/services/service-node.ts";
 import type { MemoryState } from "../../support/memory-state.ts";
 import { deny } from "../replication/protected-fleet.ts";
+import { systemEntropy } from "../../../src/base/entropy.ts";
+import { changeRecords } from "../../../src/core/services/change-records.ts";
+import { addPrincipal, withOwnPolicy } from "../../../src/core/services/access/plan-entities.ts";
+import { policyText } from "../../core/access/example-policy.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 export const definitionTags = [{ key: "holdfast:environment", value: "" }];
 
@@ -42,6 +47,8 @@ export function duringListing(view: MemoryState, happening: () => Promise<unknow
   };
 }
 
+const allButListing = { Effect: "Allow", NotAction: "secretsmanager:ListSecrets", Resource: "*" };
+
 export async function openShop() {
   const node = await serviceNode();
   const batch = (request: DraftOf<"ChangeSecrets">, by?: Principal) =>
@@ -56,11 +63,32 @@ export async function openShop() {
     store,
     /** The user may do whatever `denials` leave, except list all secrets. */
     async user(...denials: object[]): Promise<Principal> {
-      const statements = [
-        { Effect: "Allow", NotAction: "secretsmanager:ListSecrets", Resource: "*" },
-        ...denials,
-      ];
+      const statements = [allButListing, ...denials];
       return (await addUser(node, randomUUID(), { statements })).principal;
+    },
+    /** Adds users with the policy of `user`, in few changes and without tokens. */
+    async users(count: number, ...denials: object[]): Promise<void> {
+      const document = policyText(allButListing, ...denials);
+      const { account } = node.parts.identity;
+      const setting = { account, now: node.clock.now(), entropy: systemEntropy };
+      await changeRecords(callOn(node), (records) => {
+        for (const name of times(count, (at) => `reader${at}`)) {
+          const user = addPrincipal(records, { kind: "user", name, tags: [] }, setting);
+          const allowed = withOwnPolicy(user, { name: "own", document });
+          records.put(recordTables.principal, `user/${name}`, allowed);
+        }
+      });
+    },
+    /** Runs `happening` when the next search lists the principals. */
+    beforeListingPrincipals(happening: () => void): void {
+      const { view } = node.group;
+      const records = view.records.bind(view);
+      view.records = (range) => {
+        if (range.table !== recordTables.principal.name) return records(range);
+        view.records = records;
+        happening();
+        return records(range);
+      };
     },
     /** Runs `happening` after the next command is planned, and before it is applied. */
     beforeCommit(happening: () => Promise<unknown>): void {

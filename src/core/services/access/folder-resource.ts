@@ -2,7 +2,8 @@
 import { unmintedArn } from "../../../base/arn.ts";
 import { secretOf } from "../../access/grant-scope.ts";
 import type { Resource } from "../authorization/resource.ts";
-import type { CallerInState } from "../requirements.ts";
+import { type CallerInState, isMet } from "../requirements.ts";
+import { policyAction, type OperationName } from "../../../contract/operations.ts";
 
 /**
  * A folder is authorized as the ARN of a secret that has its prefix for a name, without suffix. The
@@ -14,4 +15,13 @@ export function folderResource({ deps }: Pick<CallerInState, "deps">, prefix: st
   if (name === undefined) return { named, arn: named };
   const arn = deps.group.view.secret(name)?.arn ?? unmintedArn(deps.identity, name);
   return { named, arn, arnIfAbsent: named };
+}
+
+/** Whether the caller is allowed the operation's action on a folder. */
+export function mayOnFolder(
+  call: CallerInState,
+  operation: OperationName,
+  prefix: string,
+): boolean {
+  return isMet(call, [{ action: policyAction(operation), resource: folderResource(call, prefix) }]);
 }

@@ -22,8 +22,7 @@ import type { Handler, HandlersFor, OperationCall } from "../../../core/services
 import type { RecordReader } from "../../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import type { Grant } from "../../../generated/record-types.ts";
-import { ownGrantOf } from "../delegation.ts";
-import { addGrant, mayOnFolder, parsePrefix } from "../folders.ts";
+import { addGrant, parsePrefix } from "../folders.ts";
 import { warningsFor } from "../grant-warnings.ts";
 import { findMissingSources } from "../missing-sources.ts";
 import { endCredentials, mintCredential } from "../service-token-credentials.ts";
@@ -40,6 +39,8 @@ import {
 } from "../service-token-records.ts";
 import { defaultLevel } from "./requirements.ts";
 import { invalid } from "../../../contract/errors/invalid.ts";
+import { ownGrantOf } from "../../../core/services/access/held-grants.ts";
+import { mayOnFolder } from "../../../core/services/access/folder-resource.ts";
 
 type Description = NonNullable<ResponseOf<"CreateServiceToken">["serviceToken"]>;
 
