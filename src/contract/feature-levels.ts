@@ -5,7 +5,7 @@ export const since = {
   /** Storing which principal let a replica overwrite another secret. */
   overwriter: 13,
   /** Replicas created by rules, and standing in for other regions. */
-  protection: 13,
+  replicationRules: 13,
   /** Recording that a failback returned a secret. */
   return: 13,
   /** Findings in a forwarded response to PutPolicy. */

@@ -24,7 +24,7 @@ import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
 import { print, printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { findingLines } from "./doctor-region.ts";
-import { findingsText, onlyLinked } from "./region-protection.ts";
+import { findingsText, onlyLinked } from "./region-rules.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { MoveSource } from "./region-move-source.ts";
 

@@ -10,7 +10,7 @@ import { isCallError } from "../core/errors.ts";
 import { confirmPlan, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { namedProfile, readProfiles, requireProfile } from "../core/profiles.ts";
-import { readinessText } from "./region-protection.ts";
+import { readinessText } from "./region-rules.ts";
 import { describeKeysOfFollower } from "./used-keys.ts";
 
 /** The region that issued a standby's token; undefined for any other token. */

@@ -16,7 +16,7 @@ import {
 import { printWarning, reply } from "../core/output.ts";
 import { failoverCommands, regionTimeout } from "./region-failover.ts";
 import { forgetCommand } from "./region-forget.ts";
-import { protectionCommands } from "./region-protection.ts";
+import { ruleCommands } from "./region-rules.ts";
 import { followPlan, joinAsStandby, standbyInviter } from "./region-standby.ts";
 import {
   describeUnchecked,
@@ -95,7 +95,7 @@ const declared = [
       { deadlineMs: 30_000 },
     ),
 
-  ...protectionCommands,
+  ...ruleCommands,
   ...failoverCommands,
 
   command(

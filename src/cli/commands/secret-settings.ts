@@ -12,7 +12,7 @@ import {
 } from "../core/input.ts";
 import { reply } from "../core/output.ts";
 import { days } from "../core/time.ts";
-import { requireLinked } from "./region-protection.ts";
+import { requireLinked } from "./region-rules.ts";
 import { cancelRotationCommand } from "./rotation.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import { writeSecret } from "./write-secret.ts";

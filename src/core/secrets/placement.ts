@@ -34,7 +34,7 @@ export interface Placement extends DocumentMark {
   /** Another region has reported a later primary, whose document has not arrived yet. */
   readonly supersededBy?: DocumentMark;
   /** Which regions hold it only by a replication rule. From feature level 13. */
-  readonly protection?: Protection;
+  readonly byRule?: RuleReplicas;
   /** The primary got the secret by a failback, so another failback leaves it there. */
   readonly returned?: true;
   /** Where a failback returns it, if that is not its previous primary. From feature level 15. */
@@ -225,7 +225,7 @@ export function withNewHome(
   placement: Placement,
   { home, grantedBy, copies }: Pick<Placement, "home" | "grantedBy" | "copies">,
 ): Placement {
-  const { epoch, generation, family, lineage, supersededBy, protection, retired } = placement;
+  const { epoch, generation, family, lineage, supersededBy, byRule, retired } = placement;
   return {
     epoch: Math.max(epoch, supersededBy?.epoch ?? 0) + 1,
     home,
@@ -236,7 +236,7 @@ export function withNewHome(
     ...(home === placement.home && placement.returned && { returned: true }),
     ...(home === placement.home && placement.began !== undefined && { began: placement.began }),
     copies,
-    ...(protection && { protection }),
+    ...(byRule && { byRule }),
     ...(retired && { retired }),
   };
 }
@@ -324,7 +324,7 @@ function hasSameMark(one: DocumentMark | undefined, other: DocumentMark | undefi
 // for them, so they are hidden from the AWS API, never block a deletion, and grant no access of
 // their own: see services/authorization/evaluation.ts.
 
-interface Protection {
+interface RuleReplicas {
   /** The region whose rule made the first such replica. Its policy decisions apply to them all. */
   readonly origin: string;
   /**
@@ -337,8 +337,8 @@ type Placed = Pick<SecretRecord, "arn" | "placement">;
 
 /** The origin, if `region` holds the secret only by a rule. */
 export function ruleOrigin(placement: Placement | undefined, region: string): string | undefined {
-  const protection = placement?.protection;
-  return protection?.regions.includes(region) === true ? protection.origin : undefined;
+  const byRule = placement?.byRule;
+  return byRule?.regions.includes(region) === true ? byRule.origin : undefined;
 }
 
 /**
@@ -346,7 +346,7 @@ export function ruleOrigin(placement: Placement | undefined, region: string): st
  * that is also true of the origin.
  */
 export function isLinkedByRule({ arn, placement }: Placed, region: string): boolean {
-  if (placement?.protection === undefined) return false;
+  if (placement?.byRule === undefined) return false;
   return (
     ruleOrigin(placement, region) !== undefined || ruleOrigin(placement, regionOf(arn)) === region
   );
@@ -361,17 +361,17 @@ export function explicitCopies(secret: Placed): readonly RegionCopy[] {
 
 /** Marks a replication rule's replica as explicit, because a client has now requested it. */
 export function madeExplicit(placement: Placement, here: string, region: string): Placement {
-  const { protection } = placement;
-  if (protection === undefined) return placement;
-  const explicit = region === protection.origin ? here : region;
-  const regions = protection.regions.filter((each) => each !== explicit);
-  if (regions.length === 0) return without(placement, "protection");
-  return { ...placement, protection: { ...protection, regions } };
+  const { byRule } = placement;
+  if (byRule === undefined) return placement;
+  const explicit = region === byRule.origin ? here : region;
+  const regions = byRule.regions.filter((each) => each !== explicit);
+  if (regions.length === 0) return without(placement, "byRule");
+  return { ...placement, byRule: { ...byRule, regions } };
 }
 
-/** Drops the protection state if `region` is its origin. The replicas become ordinary ones. */
+/** Drops the marks of the rules if `region` is its origin. The replicas become ordinary ones. */
 export function withoutOrigin(placement: Placement, region: string): Placement {
-  return placement.protection?.origin === region ? without(placement, "protection") : placement;
+  return placement.byRule?.origin === region ? without(placement, "byRule") : placement;
 }
 
 /**
@@ -403,7 +403,7 @@ export function hasSameKeyIn(
  */
 export function isHiddenTombstone(secret: SecretRecord): boolean {
   const { deletion, placement } = secret;
-  if (placement?.protection === undefined || deletion === undefined) return false;
+  if (placement?.byRule === undefined || deletion === undefined) return false;
   return (
     deletion.scheduledFor === deletion.requestedAt &&
     placement.copies.every(({ region }) => isLinkedByRule(secret, region))

@@ -67,13 +67,13 @@ export function withHolderRetired(
   const copy = placement?.copies.find((each) => each.region === region);
   if (placement === undefined || copy === undefined || isReplica(secret)) return undefined;
   const here = regionOf(secret.arn);
-  const governs = placement.protection?.origin === region ? placement.protection.regions : [];
+  const governs = placement.byRule?.origin === region ? placement.byRule.regions : [];
   const copies = placement.copies.filter((each) => each !== copy);
   let next = grown(placement, now, copies);
   if (governs.length > 0) {
     const regions = governs.filter((each) => each !== here);
-    next = without(next, "protection");
-    if (regions.length > 0) next = { ...next, protection: { origin: here, regions } };
+    next = without(next, "byRule");
+    if (regions.length > 0) next = { ...next, byRule: { origin: here, regions } };
   }
   if (originOf(placement) === region) next = { ...without(next, "began"), returned: true };
   // A client had asked for this replica's removal, so the name no longer leads to the secret.

@@ -11,11 +11,11 @@ import { orphanRequirements } from "./operations/orphan-requirements.ts";
 import { replicationTables } from "./tables.ts";
 import { laggingRegions, replicationChecks } from "./monitoring/health.ts";
 import { RegionCaller } from "./transport/region-caller.ts";
-import { RegionProtection, type RegionProtectionDeps } from "./protection/region-protection.ts";
+import { ReplicationRules, type ReplicationRulesDeps } from "./rules/replication-rules.ts";
 import { createFetchLatest } from "./operations/fetch-latest.ts";
 import { RegionLinks } from "./sending/region-links.ts";
 import { regionHandlers, listRegions } from "./operations/region-handlers.ts";
-import { protectionHandlers } from "./operations/protection-handlers.ts";
+import { ruleHandlers } from "./operations/rule-handlers.ts";
 import { RemotePrimaries } from "./primary-states.ts";
 import { callRegion } from "./relayed-calls.ts";
 import { identityHandlers } from "./operations/identity-handlers.ts";
@@ -26,7 +26,7 @@ import { listenForRegions } from "./transport/listen-regions.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { requireNotOnHold } from "../../core/storage/recovery-hold.ts";
 import type { RegionServiceDeps } from "./known-regions.ts";
-import { healthSource } from "./protection/health-source.ts";
+import { healthSource } from "./rules/health-source.ts";
 import { proposals } from "../proposals/feature.ts";
 import type { StatusResponse } from "../../generated/public-contract.ts";
 import { StandbyWrites } from "./misdirected-writes.ts";
@@ -64,10 +64,10 @@ export const replication = defineFeature({
     const service = regionService(node);
     const fetchLatest = createFetchLatest({ service, wire });
     const linkDeps = { service, wire, clock, later, onFatal, fetchLatest };
-    const protection = new RegionProtection({ ...linkDeps, ...linkFacts(() => links), jobs });
+    const replicationRules = new ReplicationRules({ ...linkDeps, ...linkFacts(() => links), jobs });
     const links: RegionLinks = new RegionLinks({
       ...linkDeps,
-      onRound: protection.poll.bind(protection),
+      onRound: replicationRules.poll.bind(replicationRules),
     });
     const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
       wire.ask(ticket, "join", request);
@@ -80,14 +80,14 @@ export const replication = defineFeature({
     return {
       handlers: {
         ...regionHandlers({ service, links, wire, join, ...node.providedBy(rotation) }),
-        ...protectionHandlers(protection, wire),
+        ...ruleHandlers(replicationRules, wire),
         CallRegion: callRegion(wire),
         ...identityHandlers(wire),
         ...listenerHandlers,
       },
-      checks: replicationChecks({ list: listRegions({ service, links }), protection }),
+      checks: replicationChecks({ list: listRegions({ service, links }), replicationRules }),
       status: () => reportStatus(node, activity, misdirected),
-      metrics: regionMetrics({ services, links, protection, clock }),
+      metrics: regionMetrics({ services, links, replicationRules, clock }),
       otherRegions: {
         isPrimaryIn: (region, name) => primaries.isPrimaryIn(services.group.view, region, name),
         askAboutKeys: askAboutKeys(services, wire),
@@ -102,8 +102,8 @@ export const replication = defineFeature({
           ...service,
           onContact: links.onContact.bind(links),
           onSuperseded: links.compareSoon.bind(links),
-          onHandover: protection.visitSoon.bind(protection),
-          onAssessed: protection.noteAssessed.bind(protection),
+          onHandover: replicationRules.visitSoon.bind(replicationRules),
+          onAssessed: replicationRules.noteAssessed.bind(replicationRules),
           dispatcher: node.dispatcher,
         };
         const serve = (received: LinkCallReceived): Promise<Uint8Array> =>
@@ -120,7 +120,7 @@ export const replication = defineFeature({
         const [port, ...rest] = opened;
         await port?.close();
         const ended = Promise.all(
-          [...rest, links, protection, activity].map((each) => each.close()),
+          [...rest, links, replicationRules, activity].map((each) => each.close()),
         );
         // Another region may be slow to respond, so calls in flight are aborted.
         regionCaller[Symbol.dispose]();
@@ -202,10 +202,10 @@ function reportStatus(
   };
 }
 
-/** The links and the protection need each other, so this looks the links up when it is asked. */
+/** The links and the rules need each other, so this looks the links up when it is asked. */
 function linkFacts(
   links: () => RegionLinks,
-): Pick<RegionProtectionDeps, "troubleWith" | "strandedIn" | "heardAt"> {
+): Pick<ReplicationRulesDeps, "troubleWith" | "strandedIn" | "heardAt"> {
   return {
     troubleWith: (region) => links().errorOf(region),
     strandedIn: (region) => links().strandedIn(region),

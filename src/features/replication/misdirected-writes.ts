@@ -16,7 +16,10 @@ import { owedTerm } from "../../core/secrets/queries/index-entries.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
 import type { ServiceJobDeps } from "../../core/services/background-job.ts";
 import { activeRegion } from "../../core/services/regions/new-secrets.ts";
-import { isMatched, standbyRulesWith } from "../../core/services/authorization/protection-rules.ts";
+import {
+  isMatched,
+  standbyRulesWith,
+} from "../../core/services/authorization/replication-rules.ts";
 import { identityHome } from "./identity-source.ts";
 import { nextPrimaryOf } from "./move-primaries.ts";
 

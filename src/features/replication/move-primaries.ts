@@ -7,7 +7,7 @@ import {
   isMatched,
   rulesFor,
   standbyRules,
-} from "../../core/services/authorization/protection-rules.ts";
+} from "../../core/services/authorization/replication-rules.ts";
 import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
 import { sharedSecrets } from "../../core/services/walk-secrets.ts";
 import type { PlacementChange } from "../../core/secrets/commands/place-secret.ts";

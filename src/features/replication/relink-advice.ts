@@ -6,7 +6,7 @@ import {
   rulesFor,
   rulesFrom,
   standbyRules,
-} from "../../core/services/authorization/protection-rules.ts";
+} from "../../core/services/authorization/replication-rules.ts";
 import { relinkId } from "../../core/services/follow-ups.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { decidingRegion } from "../../core/services/regions/identity-home.ts";

@@ -4,7 +4,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { since } from "../../contract/feature-levels.ts";
 import { requireSupport } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
-import { rulesFrom } from "../../core/services/authorization/protection-rules.ts";
+import { rulesFrom } from "../../core/services/authorization/replication-rules.ts";
 import {
   retiredRegions,
   retiredRegionsId,
@@ -60,7 +60,7 @@ function inheritStandbys(
   view: StateView,
   { region, trusted }: { readonly region: string; readonly trusted: readonly LinkedLevel[] },
 ): void {
-  const standbys = records.get(recordTables.protectionCopy, region)?.otherStandbys ?? [];
+  const standbys = records.get(recordTables.rulesCopy, region)?.otherStandbys ?? [];
   const rule = { prefix: "", tags: [], standby: true, createdAt: view.counters().lastAt };
   for (const each of trusted) {
     if (standbys.includes(each.region)) putRule(records, each.region, rule);
@@ -112,8 +112,8 @@ export function forgetIdentities(records: PlannedRecords, region: string, here: 
 export function dropLink(records: PlannedRecords, region: string): void {
   records.remove(regions, region);
   records.remove(recordTables.takeover, region);
-  records.remove(recordTables.protectionRules, region);
-  records.remove(recordTables.protectionCopy, region);
+  records.remove(recordTables.replicationRules, region);
+  records.remove(recordTables.rulesCopy, region);
   records.remove(replicationTables.readinessReport, region);
   writeStandIn(records, region, []);
   // No secret says any more whether that region had it.

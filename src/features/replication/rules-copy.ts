@@ -14,12 +14,12 @@ import type { ProposingCall } from "../../core/services/operation-call.ts";
 import { bytesOr } from "../../core/storage/codecs/message-fields.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { LinkResponse, LinkRequest, RegionWire } from "./region-wire.ts";
-import { rulesFor, standbyRules } from "../../core/services/authorization/protection-rules.ts";
+import { rulesFor, standbyRules } from "../../core/services/authorization/replication-rules.ts";
 import { isSameFilter, maxRules, otherStandbys, writeStandIn } from "./stored-rules.ts";
 import { isSharedWith } from "./peer-gaps.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
-const { protectionCopy: copies, protectionRules, standIn } = recordTables;
+const { rulesCopy: copies, replicationRules, standIn } = recordTables;
 
 function keepsCopy(view: StateView, region: string): boolean {
   return supports(view, "recovery") && isSharedWith(view, region);
@@ -98,7 +98,7 @@ async function mergeCopy(
   const backupAt = call.deps.group.view.forgottenTimes().at(-1)?.after ?? 0;
   const seenUntil = Math.min(newestCreatedAt, backupAt);
   const isChanged = await changeRecords(call, (records) => {
-    const own = records.get(protectionRules, region)?.rules ?? [];
+    const own = records.get(replicationRules, region)?.rules ?? [];
     const added = returned.filter((rule) => !own.some((each) => isSameFilter(each, rule)));
     // The copy saw every rule created up to `seenUntil`, so one that it lacks was removed.
     const kept = own.filter(
@@ -109,7 +109,7 @@ async function mergeCopy(
       .map((rule) => standbyRules(returned).find((each) => isSameFilter(each, rule)) ?? rule)
       .slice(0, maxRules);
     if (!isDeepStrictEqual(rules, own)) {
-      records.put(protectionRules, region, { rules });
+      records.put(replicationRules, region, { rules });
     }
     if (standsIn) writeStandIn(records, region, [region]);
     return records.writes.length > 0;

@@ -9,7 +9,7 @@ import {
   rulesFor,
   standbyRules,
   type RuleFilter,
-} from "../../core/services/authorization/protection-rules.ts";
+} from "../../core/services/authorization/replication-rules.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { identityHome } from "./identity-source.ts";
 
@@ -33,7 +33,7 @@ export function isSameFilter(one: RuleFilter, other: RuleFilter): boolean {
 
 /** Returns whether the rule is new. One with the same filter only gains the `standby` setting. */
 export function putRule(records: PlannedRecords, to: string, rule: StoredRule): boolean {
-  const { protectionRules: table } = recordTables;
+  const { replicationRules: table } = recordTables;
   const rules = records.get(table, to)?.rules ?? [];
   const known = rules.find((each) => isSameFilter(each, rule));
   if (known === undefined) {

@@ -7,7 +7,7 @@ import { supports } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { type PlannedRecords, changeRecords } from "../../core/services/change-records.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
-import { rulesFor, rulesFrom } from "../../core/services/authorization/protection-rules.ts";
+import { rulesFor, rulesFrom } from "../../core/services/authorization/replication-rules.ts";
 import { identityHome } from "./identity-source.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 

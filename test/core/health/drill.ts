@@ -2,7 +2,7 @@
 // finding says, and sees it go.
 import assert from "node:assert/strict";
 import { it, type Context } from "mocha";
-import { findingsText } from "../../../src/cli/commands/region-protection.ts";
+import { findingsText } from "../../../src/cli/commands/region-rules.ts";
 import type { CheckGroup, CheckOf } from "../../../src/contract/health/checks.ts";
 import type { ResponseOf } from "../../../src/contract/operations.ts";
 import type { HealthFinding, ReadinessFinding } from "../../../src/generated/public-contract.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { later } from "../../../src/base/clock.ts";
-import { RegionProtection } from "../../../src/features/replication/protection/region-protection.ts";
+import { ReplicationRules } from "../../../src/features/replication/rules/replication-rules.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { versionToken } from "../../features/replication/fleet-in-process.ts";
 import { allow, from, to } from "../../features/replication/protected-fleet.ts";
@@ -69,7 +69,7 @@ describe("a standby that is asked for its own readiness", () => {
   it("receives the assessment without the names of secrets", async () => {
     await site.regions.create("billing/key");
     await ask();
-    const found = site.europe.protection.ownFindings(from);
+    const found = site.europe.replicationRules.ownFindings(from);
     assert.deepEqual(found, [{ kind: "no_replica", count: 1, examples: [] }]);
   });
 
@@ -83,9 +83,9 @@ describe("a standby that is asked for its own readiness", () => {
       strandedIn: () => [],
     };
     const lengths = [undefined, "no route"].map((trouble) => {
-      const protection = new RegionProtection({ ...deps, troubleWith: () => trouble });
-      protection.noteAssessed(from, [{ kind: "x".repeat(65), count: 1, examples: [] }]);
-      return protection.ownFindings(from)?.[0]?.kind.length;
+      const replicationRules = new ReplicationRules({ ...deps, troubleWith: () => trouble });
+      replicationRules.noteAssessed(from, [{ kind: "x".repeat(65), count: 1, examples: [] }]);
+      return replicationRules.ownFindings(from)?.[0]?.kind.length;
     });
     assert.deepEqual(lengths, [64, undefined]);
   });

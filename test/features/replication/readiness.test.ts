@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { namesOnly } from "../../../src/features/replication/protection/regional-policies.ts";
+import { namesOnly } from "../../../src/features/replication/rules/regional-policies.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { versionToken } from "./fleet-in-process.ts";

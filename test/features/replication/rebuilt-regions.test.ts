@@ -349,11 +349,11 @@ describe("a restored region", () => {
 
   it("keeps a rule of after the restore, though a wrong clock dated another later", async () => {
     const kept = regions.america.keep();
-    const { protectionCopy } = recordTables;
+    const { rulesCopy } = recordTables;
     await changeRecords((await regions.europe.pushParts()).call, (records) => {
-      const copy = records.get(protectionCopy, from);
+      const copy = records.get(rulesCopy, from);
       assert.ok(copy?.newestCreatedAt !== undefined);
-      records.put(protectionCopy, from, { ...copy, newestCreatedAt: 2 * copy.newestCreatedAt });
+      records.put(rulesCopy, from, { ...copy, newestCreatedAt: 2 * copy.newestCreatedAt });
     });
     await regions.fleet.restore(regions.america, kept);
     regions.fleet.clock.advance(1_000);

@@ -10,8 +10,8 @@ import { votersOnly, type Configuration } from "../../../src/core/raft/configura
 import { listenerHandlers } from "../../../src/features/replication/receiving/announce-listener.ts";
 import { identityHandlers } from "../../../src/features/replication/operations/identity-handlers.ts";
 import type { LinkRequest, RegionWire } from "../../../src/features/replication/region-wire.ts";
-import { protectionHandlers } from "../../../src/features/replication/operations/protection-handlers.ts";
-import { RegionProtection } from "../../../src/features/replication/protection/region-protection.ts";
+import { ruleHandlers } from "../../../src/features/replication/operations/rule-handlers.ts";
+import { ReplicationRules } from "../../../src/features/replication/rules/replication-rules.ts";
 import { ownLinkKeys } from "../../../src/features/replication/sending/own-link-keys.ts";
 import {
   pushRound,
@@ -48,7 +48,7 @@ import { rotationHandlers } from "../../../src/features/rotation/operations/hand
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 import { serviceHandlers } from "../../support/service-handlers.ts";
 import { incidentHandlers } from "../../../src/features/incidents/feature.ts";
-import { healthSource } from "../../../src/features/replication/protection/health-source.ts";
+import { healthSource } from "../../../src/features/replication/rules/health-source.ts";
 import { extend } from "../../../src/core/feature/feature.ts";
 import { runningLeases } from "../../../src/features/leases/feature.ts";
 import { createCoreChecks } from "../../../src/core/health/leader-checks.ts";
@@ -101,7 +101,7 @@ export class RegionInProcess {
   readonly links: QuietLinks;
   readonly fetchLatest: ReturnType<typeof createFetchLatest>;
   readonly time: RegionTime;
-  readonly protection: RegionProtection;
+  readonly replicationRules: ReplicationRules;
   readonly machine: RegionMachine;
   readonly health: RegionHealth;
   readonly leases: Leases;
@@ -163,7 +163,7 @@ export class RegionInProcess {
       ...job,
     });
     const troubleWith = () => undefined;
-    this.protection = new RegionProtection({
+    this.replicationRules = new ReplicationRules({
       service,
       wire: this.#wire,
       ...job,
@@ -174,9 +174,9 @@ export class RegionInProcess {
     this.service = {
       ...service,
       onContact: this.links.onContact.bind(this.links),
-      onAssessed: this.protection.noteAssessed.bind(this.protection),
+      onAssessed: this.replicationRules.noteAssessed.bind(this.replicationRules),
       dispatcher: { call: (...call) => this.#dispatcher.call(...call) },
-      onHandover: this.protection.visitSoon.bind(this.protection),
+      onHandover: this.replicationRules.visitSoon.bind(this.replicationRules),
     };
     const join = (ticket: { readonly region: string }, request: LinkRequest<"join">) =>
       fleet.ask(name, ticket.region, { call: "join", request });
@@ -206,13 +206,13 @@ export class RegionInProcess {
       webhookChecks,
       addressChecks,
       exposureChecks,
-      replicationChecks({ list: listRegions(this), protection: this.protection }),
+      replicationChecks({ list: listRegions(this), replicationRules: this.replicationRules }),
     );
     this.#dispatcher = new Dispatcher(this.parts, {
       ...serviceHandlers,
       ...rotationHandlers,
       ...regionHandlers({ service, links: this.links, wire: this.#wire, join, requireLogin }),
-      ...protectionHandlers(this.protection, this.#wire),
+      ...ruleHandlers(this.replicationRules, this.#wire),
       ...this.health.handlers,
       ...leaseHandlers(this.leases),
       ...this.encryption.handlers,
@@ -258,7 +258,7 @@ export class RegionInProcess {
   /** One run of the replication rules for another region, if there are any. */
   async applyRules(to: string): Promise<void> {
     const known = this.known(to);
-    if (known !== undefined) await this.protection.applyRules(known);
+    if (known !== undefined) await this.replicationRules.applyRules(known);
   }
 
   async pushParts(): Promise<PushDeps> {

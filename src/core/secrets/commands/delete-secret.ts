@@ -36,7 +36,7 @@ export function emptied(secret: SecretRecord, at: EpochMs): SecretRecord {
 /** A rule's replicas stay through the recovery window, and are removed with the secret. */
 function withoutRuleReplicas(secret: SecretRecord, at: EpochMs): SecretRecord {
   const { placement } = secret;
-  if (placement?.protection === undefined) return secret;
+  if (placement?.byRule === undefined) return secret;
   const copies = placement.copies.map((copy) =>
     copy.task === "copy" && isLinkedByRule(secret, copy.region)
       ? owedCopy(copy, "remove", at)

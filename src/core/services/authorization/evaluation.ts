@@ -25,7 +25,7 @@ import {
 } from "../../secrets/placement.ts";
 import { governingRegion, isKnownIn, sharesKeyWith } from "../../secrets/retired-holders.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { isMatched } from "./protection-rules.ts";
+import { isMatched } from "./replication-rules.ts";
 import type { Requester } from "./authorization.ts";
 import type { Resource } from "./resource.ts";
 import type { EffectivePolicies } from "./effective-policies.ts";

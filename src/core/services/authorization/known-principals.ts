@@ -57,7 +57,7 @@ import {
   storedHolderOf,
   type Share,
 } from "./shares.ts";
-import { rulesFrom, standbyRules } from "./protection-rules.ts";
+import { rulesFrom, standbyRules } from "./replication-rules.ts";
 import { shareHolder } from "../../../base/share-holders.ts";
 
 type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;

@@ -26,7 +26,7 @@ import {
   standbyRulesWith,
   type Matchable,
   withRuleReplica,
-} from "../authorization/protection-rules.ts";
+} from "../authorization/replication-rules.ts";
 import { takenFrom } from "./stand-in.ts";
 
 type View = Pick<StateView, "record">;
@@ -50,7 +50,7 @@ export function standbyStatus(view: View): Pick<StatusResponse, "standby"> {
   if (home === undefined || peers.length === 0) return {};
   const otherRegions = peers.flatMap((each) => [
     each,
-    ...(readRecord(view, recordTables.protectionCopy, each)?.otherStandbys ?? []),
+    ...(readRecord(view, recordTables.rulesCopy, each)?.otherStandbys ?? []),
   ]);
   // A client that still lists a retired region first must find the active one too.
   otherRegions.push(...servedRetiredRegions(recordsIn(view)).map(({ region }) => region));
@@ -144,7 +144,7 @@ function underRetiredNames(
   regions: readonly string[],
 ): Placement {
   const known = placement ?? { ...firstPlacement(arn), family: keyring.familyOf(arn, 1) };
-  const governs = [known.protection?.origin ?? deps.identity.region, ...regions.slice(1)];
+  const governs = [known.byRule?.origin ?? deps.identity.region, ...regions.slice(1)];
   return withRetiredHolders(
     known,
     regions.map((region, age) => ({ region, hadSameKey: true, governs: age === 0 ? governs : [] })),

@@ -85,9 +85,7 @@ export function findLastingRegion(
   const [oldest] = servedRetiredRegions(records);
   if (oldest !== undefined) return oldest.region;
   const regions = records.get(recordTables.identityHome, identityHomeId)?.regions ?? [];
-  const hasStandIn = regions.some(
-    (each) => records.get(recordTables.protectionCopy, each)?.standsIn,
-  );
+  const hasStandIn = regions.some((each) => records.get(recordTables.rulesCopy, each)?.standsIn);
   return regions.find((each) => (each === here ? hasStandIn : known.standsInFor().includes(each)));
 }
 
@@ -128,12 +126,12 @@ export function takenFrom(
     known.home === region
       ? grown(known, deps.clock.now(), taken.copies)
       : withNewHome(known, taken);
-  return { ...next, protection: { origin, regions } };
+  return { ...next, byRule: { origin, regions } };
 }
 
 /** The origin's other standbys, as far as this region is linked with them and trusts them. */
 function otherStandbysOf(view: StateView, origin: string): readonly string[] {
-  const named = readRecord(view, recordTables.protectionCopy, origin)?.otherStandbys ?? [];
+  const named = readRecord(view, recordTables.rulesCopy, origin)?.otherStandbys ?? [];
   return named.filter((each) => Boolean(readRecord(view, recordTables.region, each)?.clusterId));
 }
 

@@ -3,7 +3,7 @@
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { supports } from "../../machine/feature-level.ts";
 import { isTakeoverOpen } from "../regions/new-secrets.ts";
-import { rulesFrom } from "../authorization/protection-rules.ts";
+import { rulesFrom } from "../authorization/replication-rules.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
 import { changeRecords } from "../change-records.ts";
 import type { OperationCall } from "../operation-call.ts";

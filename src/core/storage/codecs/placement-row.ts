@@ -27,8 +27,8 @@ export function placementTo(placement: Placement | undefined): Fields<"Placement
     lineage: placement.lineage.map((mark) => markTo(mark)),
     copies: placement.copies.map(copyTo),
     supersededBy: placement.supersededBy && markTo(placement.supersededBy),
-    ruleOrigin: placement.protection?.origin,
-    ruleRegions: placement.protection && [...placement.protection.regions],
+    ruleOrigin: placement.byRule?.origin,
+    ruleRegions: placement.byRule && [...placement.byRule.regions],
     returned: placement.returned,
     began: placement.began,
     retired: placement.retired?.map((each) => ({ ...each, governs: [...each.governs] })),
@@ -47,7 +47,7 @@ export function placementFrom(row: Maybe<Fields<"PlacementRow">>): Placement | u
     lineage: (row.lineage ?? []).map(markFrom),
     copies: (row.copies ?? []).map(copyFrom),
     ...(row.supersededBy && { supersededBy: markFrom(row.supersededBy) }),
-    ...protectionFrom(row),
+    ...ruleReplicasFrom(row),
     ...(row.returned === true && { returned: true }),
     ...(row.began && { began: row.began }),
     ...(row.retired?.length && { retired: row.retired.map(retiredHolderFrom) }),
@@ -62,10 +62,10 @@ function retiredHolderFrom(row: Fields<"RetiredHolderRow">): RetiredHolder {
   };
 }
 
-function protectionFrom(row: Fields<"PlacementRow">): Pick<Placement, "protection"> {
+function ruleReplicasFrom(row: Fields<"PlacementRow">): Pick<Placement, "byRule"> {
   if (!row.ruleOrigin) return {};
   const regions = (row.ruleRegions ?? []).map((region) => idOf(region, "a rule's region"));
-  return { protection: { origin: idOf(row.ruleOrigin, "a rule's origin"), regions } };
+  return { byRule: { origin: idOf(row.ruleOrigin, "a rule's origin"), regions } };
 }
 
 export function markTo(mark: DocumentMark): Fields<"DocumentMark"> {

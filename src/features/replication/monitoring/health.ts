@@ -1,7 +1,7 @@
 // The health checks of the links to other regions, and the events that webhooks announce.
 import type { ResponseOf } from "../../../contract/operations.ts";
 import { listRegions } from "../operations/region-handlers.ts";
-import { RegionProtection } from "../protection/region-protection.ts";
+import { ReplicationRules } from "../rules/replication-rules.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";
 import type { Checks } from "../../../core/services/extensions.ts";
 import { noFollowUps } from "../../../core/health/leader-checks.ts";
@@ -22,7 +22,7 @@ import {
   assessedPair,
   isBlocking,
   explanationOf,
-} from "../protection/findings.ts";
+} from "../rules/findings.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
 import type { ReportedFinding } from "../../../generated/record-types.ts";
 import { identityHome } from "../identity-source.ts";
@@ -41,17 +41,17 @@ type Links = ResponseOf<"ListRegions">;
 
 interface LinkedRegions {
   readonly list: ReturnType<typeof listRegions>;
-  readonly protection: Pick<RegionProtection, "recentAssessment" | "ownFindings">;
+  readonly replicationRules: Pick<ReplicationRules, "recentAssessment" | "ownFindings">;
 }
 
-interface LinkEvidence extends Pick<LinkedRegions, "protection"> {
+interface LinkEvidence extends Pick<LinkedRegions, "replicationRules"> {
   readonly deps: ServiceDeps;
   readonly links: Links;
 }
 
 export function replicationChecks({
   list,
-  protection,
+  replicationRules,
 }: LinkedRegions): Checks<"follow-ups" | "replication" | "orphans" | "failover" | "standby"> {
   return async ({ deps }) => {
     const all = await list({ deps }, {});
@@ -61,7 +61,7 @@ export function replicationChecks({
     const linkProblems = (all.regions ?? []).map((link) =>
       linkProblem(link, deps.identity.region, replacedRegion),
     );
-    const evidence = { deps, links, protection };
+    const evidence = { deps, links, replicationRules };
     return {
       "follow-ups": [await unfinishedTakeovers(deps.group.view, deps.identity.region), noFollowUps],
       replication: [[...linkProblems, ...missingLinks(all)], noLinks],
@@ -199,13 +199,13 @@ function notReportedElsewhere(
 
 /** Uses the background assessment, because a fresh one would read every secret. */
 function readinessProblems(
-  { deps, links: { regions = [] }, protection }: LinkEvidence,
+  { deps, links: { regions = [] }, replicationRules }: LinkEvidence,
   which: "blocking" | "warnings",
 ): Problem[] {
   const isWanted = which === "blocking";
   return regions.flatMap(({ region = "", trouble }): Problem[] => {
     const isLinkFailing = trouble !== undefined;
-    const { findings: all, secrets = 0 } = protection.recentAssessment(region) ?? {};
+    const { findings: all, secrets = 0 } = replicationRules.recentAssessment(region) ?? {};
     if (!all) return [{ region, ...notChecked(`the leader has not assessed ${region} yet`) }];
     const wanted = all.filter((each) => isBlocking(each) === isWanted);
     const found = wanted.flatMap((each) => notReportedElsewhere(each, all));
@@ -231,13 +231,13 @@ function readinessProblems(
 
 /** In a standby: what the active region has found this one to lack. */
 function ownProblems(
-  { deps, protection }: LinkEvidence,
+  { deps, replicationRules }: LinkEvidence,
   which: "blocking" | "warnings",
 ): Problem[] {
   const [from, region] = [activeElsewhere(deps), deps.identity.region];
   if (from === undefined) return [];
   const command = quotedCommand("region readiness", { to: region });
-  const all = protection.ownFindings(from);
+  const all = replicationRules.ownFindings(from);
   if (all === undefined) {
     return [
       {
@@ -254,7 +254,7 @@ function ownProblems(
     return [{ status: "ok", region, message: `${region} is ready to take over from ${from}.` }];
   }
   const verdict = isWanted ? `${region} is not ready to take over. ` : "";
-  const reverse = protection.recentAssessment(from)?.findings ?? [];
+  const reverse = replicationRules.recentAssessment(from)?.findings ?? [];
   return found.map(({ kind, count }): Problem => {
     const { summary } = explanationOf(kind, { from, to: region });
     const isSeenFromHere = mutualKinds.includes(kind) && reverse.some((each) => each.kind === kind);

@@ -1,19 +1,19 @@
 // The metrics of the links to other regions. Only the leader has them.
 import type { ServiceDeps } from "../../../core/services/deps.ts";
 import { RegionLinks } from "../sending/region-links.ts";
-import { RegionProtection } from "../protection/region-protection.ts";
+import { ReplicationRules } from "../rules/replication-rules.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { type RegionLag, lagOf } from "../sending/failed-replicas.ts";
 import type { ReportedFinding } from "../../../generated/record-types.ts";
 import type { Metric, Sample } from "../../../core/observability/node-metrics.ts";
 import { gauge } from "../../../core/observability/metric-kinds.ts";
 import { knownRegions } from "../known-regions.ts";
-import { isBlocking } from "../protection/findings.ts";
+import { isBlocking } from "../rules/findings.ts";
 
 export interface MeasuredLinks {
   readonly services: ServiceDeps;
   readonly links: RegionLinks;
-  readonly protection: RegionProtection;
+  readonly replicationRules: ReplicationRules;
   readonly clock: Pick<Clock, "now">;
 }
 
@@ -81,13 +81,13 @@ export function regionMetrics(deps: MeasuredLinks): readonly Metric[] {
 async function linkMetrics({
   services,
   links,
-  protection,
+  replicationRules,
 }: MeasuredLinks): Promise<readonly LinkMetrics[]> {
   if (services.group.leadership().kind !== "leader") return [];
   const { view } = services.group;
   const metrics = (await knownRegions(view)).map(async ({ region }) => {
     const { heardAt } = links.stateOf(region);
-    const findings = protection.lastAssessment(region)?.findings.filter(isBlocking);
+    const findings = replicationRules.lastAssessment(region)?.findings.filter(isBlocking);
     return { region, heardAt, findings, ...(await lagOf(region, view)) };
   });
   return Promise.all(metrics);

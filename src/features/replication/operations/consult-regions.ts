@@ -174,9 +174,9 @@ export class Consultation {
   }
 
   #question({ deps }: ProposingCall): LinkRequest<"survey"> {
-    const rules = readRecord(deps.group.view, recordTables.protectionCopy, this.#lost)?.rules ?? [];
+    const rules = readRecord(deps.group.view, recordTables.rulesCopy, this.#lost)?.rules ?? [];
     const { name, prefix } = this.#options;
-    const encoded = recordTables.protectionRules.encode({ rules });
+    const encoded = recordTables.replicationRules.encode({ rules });
     return { lost: this.#lost, prefix: name ?? prefix, rules: encoded };
   }
 

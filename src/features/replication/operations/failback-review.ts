@@ -22,16 +22,16 @@ import {
   isMatched,
   rulesFrom,
   standbyRules,
-} from "../../../core/services/authorization/protection-rules.ts";
+} from "../../../core/services/authorization/replication-rules.ts";
 import { isSentTo } from "./move-request.ts";
 import { borrowerOf } from "../takeover.ts";
 import { identityHome } from "../identity-source.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
 import { isForStandby, type MoveOptions } from "../move-primaries.ts";
-import { fetchTargetStatus, isDisabledKey } from "../protection/target-status.ts";
+import { fetchTargetStatus, isDisabledKey } from "../rules/target-status.ts";
 import { reached, type RegionWire } from "../region-wire.ts";
 import type { RequestOf } from "../../../contract/operations.ts";
-import { namesOnly } from "../protection/regional-policies.ts";
+import { namesOnly } from "../rules/regional-policies.ts";
 import { isMet, required } from "../../../core/services/requirements.ts";
 import { secretRequirements } from "../../../core/services/secrets/requirements.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
@@ -124,7 +124,7 @@ export class FailbackReview {
     if (this.#request.keepNew === true && originOf(secret.placement) === undefined) {
       return undefined;
     }
-    const origin = secret.placement?.protection?.origin ?? "";
+    const origin = secret.placement?.byRule?.origin ?? "";
     const isHeld = isMatched(standbyRules(rulesFrom(group.view, origin)), secret);
     // Outside a takeover, the origin keeps its secrets, and a standby those that `keepNew` left.
     const isMoving = this.#lenders.length > 0 || home.region === identity.region;
@@ -333,7 +333,7 @@ export class FailbackReview {
     if (before !== undefined && isForStandby(this.#call, secret, before)) return;
     const { name, order, placement } = secret;
     // A secret created over a tombstone inherits its order and placement, and so its policies.
-    const isSuccessor = before !== undefined && placement?.protection?.origin === before;
+    const isSuccessor = before !== undefined && placement?.byRule?.origin === before;
     const lender = this.#lenders.find(({ region, firstOrder, endOrder = Infinity }) =>
       isSuccessor ? region === before : firstOrder <= order && order < endOrder,
     );

@@ -9,7 +9,7 @@ import type { Handler, OperationCall } from "../../../core/services/operation-ca
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { takeOverIdentities } from "./identity-handlers.ts";
 import { knownRegions, requireEverLinked } from "../known-regions.ts";
-import { reportedFindings } from "./protection-handlers.ts";
+import { reportedFindings } from "./rule-handlers.ts";
 import type { RegionLinks } from "../sending/region-links.ts";
 import { movesAll, optionsOf, requireSelection } from "./move-request.ts";
 import { beginTakeover } from "../takeover.ts";

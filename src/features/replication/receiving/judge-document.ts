@@ -31,7 +31,7 @@ import {
   rulesFor,
   rulesFrom,
   standbyRules,
-} from "../../../core/services/authorization/protection-rules.ts";
+} from "../../../core/services/authorization/replication-rules.ts";
 
 export interface IncomingSecret {
   /** The sending region. */
@@ -128,7 +128,7 @@ export function isCreatedAgain(
   document: IncomingDocument,
 ): boolean {
   const [{ view, from, region }, { secret, placement }] = [context, document];
-  const origin = placement.protection?.origin;
+  const origin = placement.byRule?.origin;
   if (local === undefined || origin === undefined || !isParticipant(view, from)) return false;
   if (local.placement?.family === placement.family) return false;
   if (isOfStandby(context, local, origin) && yieldsTo(context, local, document)) return true;
@@ -158,7 +158,7 @@ function isOfStandby(
   local: SecretRecord,
   origin: string,
 ): boolean {
-  if ((local.placement?.protection?.origin ?? homeRegionOf(local)) !== origin) return false;
+  if ((local.placement?.byRule?.origin ?? homeRegionOf(local)) !== origin) return false;
   const rules = origin === region ? rulesFor(view, from) : rulesFrom(view, origin);
   return isMatched(standbyRules(rules), local);
 }
@@ -171,12 +171,12 @@ function isOfStandby(
 function yieldsTo(
   { view }: ReceiveContext,
   local: SecretRecord,
-  { secret, placement: { home, protection } }: IncomingDocument,
+  { secret, placement: { home, byRule } }: IncomingDocument,
 ): boolean {
   const isOlder = local.createdAt < secret.createdAt;
   const active = activeRegion(view);
   if (home !== active) return isOlder && homeRegionOf(local) !== active;
-  return isOlder || isReplica(local) || home !== protection?.origin || !isTakeoverOpen(view, home);
+  return isOlder || isReplica(local) || home !== byRule?.origin || !isTakeoverOpen(view, home);
 }
 
 /** Like `isCreatedAgain`, for a new secret that has since been deleted permanently. */

@@ -21,7 +21,7 @@ import { listLostHandovers } from "../lost-handovers.ts";
 import { listPrimaries } from "../primary-states.ts";
 import { historyCursor } from "../shared-history.ts";
 import { missingVersions } from "../offered-secret.ts";
-import { serveReadiness } from "../protection/target-status.ts";
+import { serveReadiness } from "../rules/target-status.ts";
 import { noteAnnounced } from "./announced-secrets.ts";
 import { takeBundle } from "./take-bundle.ts";
 import { cursorFor, narrowedRecords } from "./take-identities.ts";

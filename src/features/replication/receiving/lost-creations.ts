@@ -21,7 +21,7 @@ import {
   standbyRules,
   rulesFrom,
   rulesFor,
-} from "../../../core/services/authorization/protection-rules.ts";
+} from "../../../core/services/authorization/replication-rules.ts";
 import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { textOr } from "../../../core/storage/codecs/message-fields.ts";
@@ -54,7 +54,7 @@ export async function judgeLostCreation(
   if (!document || active === from || view.secret(textOr(name)) !== undefined) return undefined;
 
   const { secret, placement } = incomingDocument(document);
-  const origin = placement.protection?.origin ?? from;
+  const origin = placement.byRule?.origin ?? from;
   const rules = origin === region ? rulesFor(view, from) : rulesFrom(view, origin);
   if (placement.home !== from || !isMatched(standbyRules(rules), secret)) return undefined;
 

@@ -10,7 +10,7 @@ import type { Keyring } from "../../../core/crypto/keyring.ts";
 import { supports } from "../../../core/machine/feature-level.ts";
 import type { StateView } from "../../../core/machine/state-view.ts";
 import { isSameVersion } from "../offered-secret.ts";
-import { admittedPlacement } from "../protection/target-status.ts";
+import { admittedPlacement } from "../rules/target-status.ts";
 import type { PlacementChange } from "../../../core/secrets/commands/place-secret.ts";
 import { owedByNewHome, type Placement } from "../../../core/secrets/placement.ts";
 import type { SecretRotation } from "../../../core/secrets/rotation.ts";

@@ -14,7 +14,7 @@ import {
 } from "../../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { responseIn } from "../../../core/services/secrets/batch-change.ts";
-import { isMatched, rulesFor } from "../../../core/services/authorization/protection-rules.ts";
+import { isMatched, rulesFor } from "../../../core/services/authorization/replication-rules.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
 import type { PendingBatch } from "../torn-batches.ts";
 

@@ -15,7 +15,7 @@ import { isSameVersion, offeredVersions, offerOf } from "../offered-secret.ts";
 import { applyDeletion, isDeletedBy, knownDeletions } from "../passed-deletions.ts";
 import { isSharedWith } from "../peer-gaps.ts";
 import type { LinkRequest, LinkResponse } from "../region-wire.ts";
-import { isMatched } from "../../../core/services/authorization/protection-rules.ts";
+import { isMatched } from "../../../core/services/authorization/replication-rules.ts";
 import { sealBatch } from "./deliver-batch.ts";
 import { packBatch, type OfferedSecret } from "./packed-batch.ts";
 import type { PushDeps } from "./push-documents.ts";
@@ -74,7 +74,7 @@ function heldBy(
   from: string,
   { lost, rules: encoded }: LinkRequest<"survey">,
 ): (secret: SecretRecord) => SecretRecord | undefined {
-  const { rules } = recordTables.protectionRules.decode(bytesOr(encoded));
+  const { rules } = recordTables.replicationRules.decode(bytesOr(encoded));
   const isTrusted = isSharedWith(group.view, from);
   return (secret) => {
     const { placement } = secret;
@@ -86,13 +86,13 @@ function heldBy(
     const isRenewed = task === "remove" && isCovered && ruleOrigin(placement, from) !== undefined;
     if (task !== undefined && !isRenewed) return task === "release" ? undefined : secret;
     if (!isCovered) return undefined;
-    const { origin = placement.home, regions = [] } = placement.protection ?? {};
-    const protection = { origin, regions: [...new Set([...regions, from])] };
+    const { origin = placement.home, regions = [] } = placement.byRule ?? {};
+    const byRule = { origin, regions: [...new Set([...regions, from])] };
     const copy = owedCopy({ region: from, kmsKeyId: undefined }, "copy", clock.now());
     const copies = [...placement.copies.filter(({ region }) => region !== from), copy];
     return {
       ...secret,
-      placement: { ...placement, copies, ...(origin !== from && { protection }) },
+      placement: { ...placement, copies, ...(origin !== from && { byRule }) },
     };
   };
 }

@@ -29,7 +29,7 @@ const ruleOptions = [
   new Option("--tag <key=value>", "only secrets with this tag; repeatable").argParser(collectTag),
 ];
 
-export const protectionCommands = [
+export const ruleCommands = [
   command(
     "region protect",
     "replicate matching secrets, present and future, with their keys and functions",

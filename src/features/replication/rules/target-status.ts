@@ -67,7 +67,7 @@ export async function fetchTargetStatus(
 ): Promise<TargetStatus> {
   const response = await wire.ask(to, "readiness", request);
   const sharesIdentities = response.sharesIdentities === true;
-  const isUpgraded = (response.featureLevel ?? 0) >= since.protection;
+  const isUpgraded = (response.featureLevel ?? 0) >= since.replicationRules;
   return {
     sharesIdentities,
     featureLevel: response.featureLevel ?? 0,
@@ -192,12 +192,12 @@ export function admittedPlacement(
   { view, region, from }: { readonly view: StateView; region: string; from: string },
   placement: Placement,
 ): Placement {
-  const isUpgraded = (): boolean => supports(view, "protection");
+  const isUpgraded = (): boolean => supports(view, "replicationRules");
   if (ruleOrigin(placement, region) === undefined) {
     // Members on an older release would drop the field, and their state would diverge.
-    return placement.protection === undefined || isUpgraded()
+    return placement.byRule === undefined || isUpgraded()
       ? placement
-      : without(placement, "protection");
+      : without(placement, "byRule");
   }
   if (!isUpgraded()) throw refuseCall("upgrade_under_way", {});
   if (!isSharedWith(view, from)) throw refuseCall("identities_not_shared", { region: from });

@@ -34,7 +34,7 @@ import {
   isMatched,
   rulesFor,
   standbyRulesWith,
-} from "../../../core/services/authorization/protection-rules.ts";
+} from "../../../core/services/authorization/replication-rules.ts";
 import { activeRegion, isTakeoverOpen } from "../../../core/services/regions/new-secrets.ts";
 import { isSharedWith } from "../peer-gaps.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";

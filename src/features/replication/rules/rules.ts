@@ -17,7 +17,7 @@ import { isMet, required } from "../../../core/services/requirements.ts";
 import { secretRequirements } from "../../../core/services/secrets/requirements.ts";
 import { hasStoredValue } from "../../../core/secrets/owning-service.ts";
 import { kindOf } from "../../../core/services/extensions.ts";
-import type { RuleTarget } from "../../../core/services/authorization/protection-rules.ts";
+import type { RuleTarget } from "../../../core/services/authorization/replication-rules.ts";
 
 /** Whether this region accepts writes for the secret, and it is not scheduled for deletion. */
 export function isLivePrimary(secret: SecretRecord): boolean {
@@ -33,7 +33,7 @@ export function withoutRuleReplica(
   { region, now }: RuleTarget,
 ): Placement | undefined {
   const { placement } = secret;
-  if (placement?.protection?.origin !== regionOf(secret.arn)) return undefined;
+  if (placement?.byRule?.origin !== regionOf(secret.arn)) return undefined;
   if (isReplica(secret) || isEmptied(secret) || !isLinkedByRule(secret, region)) return undefined;
   const known = placement.copies.find((copy) => copy.region === region && copy.task === "copy");
   if (known === undefined) return undefined;

@@ -18,11 +18,11 @@ import { fetchTargetStatus } from "./target-status.ts";
 import {
   isMatched,
   withRuleReplica,
-} from "../../../core/services/authorization/protection-rules.ts";
+} from "../../../core/services/authorization/replication-rules.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { hasStoredValue } from "../../../core/secrets/owning-service.ts";
 
-const { protectionRules: table } = recordTables;
+const { replicationRules: table } = recordTables;
 /** Secrets in one Raft entry. */
 const batchSize = 200;
 const eventPageSize = 1_000;
@@ -119,7 +119,7 @@ export class RuleApplier {
       due.clear();
       for (const name of changed) {
         const secret = view.secret(name, "once");
-        if (secret === undefined || !isProtectedHere(rules, secret)) continue;
+        if (secret === undefined || !isMatchedHere(rules, secret)) continue;
         for (const each of dependenciesOf(call, secret)) {
           dependencies.add(each);
           changed.add(each);
@@ -136,7 +136,7 @@ export class RuleApplier {
   }
 }
 
-function isProtectedHere(rules: readonly StoredRule[], secret: SecretRecord): boolean {
+function isMatchedHere(rules: readonly StoredRule[], secret: SecretRecord): boolean {
   return !isReplica(secret) && isMatched(rules, secret);
 }
 

@@ -28,12 +28,12 @@ export interface Matchable {
 
 /** This region's rules for replicas in `region`. */
 export function rulesFor(view: View, region: string): readonly StoredRule[] {
-  return readRecord(view, recordTables.protectionRules, region)?.rules ?? [];
+  return readRecord(view, recordTables.replicationRules, region)?.rules ?? [];
 }
 
 /** The rules of `region` for replicas in this one. */
 export function rulesFrom(view: View, region: string): readonly StoredRule[] {
-  return readRecord(view, recordTables.protectionCopy, region)?.rules ?? [];
+  return readRecord(view, recordTables.rulesCopy, region)?.rules ?? [];
 }
 
 export function standbyRules(rules: readonly StoredRule[]): readonly StoredRule[] {
@@ -96,8 +96,8 @@ export function withRuleReplica(
 function linkedByRule(secret: Placed, placement: Placement, region: string): Placement {
   if (isLinkedByRule(secret, region)) return placement;
   const here = regionOf(secret.arn);
-  const { origin = here, regions = [] } = placement.protection ?? {};
+  const { origin = here, regions = [] } = placement.byRule ?? {};
   // The origin cannot hold a rule's replica, so if it is the target, this region becomes origin.
-  const protection = { origin: origin === region ? here : origin, regions: [...regions, region] };
-  return { ...placement, protection };
+  const byRule = { origin: origin === region ? here : origin, regions: [...regions, region] };
+  return { ...placement, byRule };
 }

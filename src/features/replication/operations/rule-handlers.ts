@@ -15,17 +15,17 @@ import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { requireDistinctKeys } from "../../../core/services/request-tags.ts";
 import { shareIdentities } from "./identity-handlers.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
-import { activeElsewhere, assessedPair, explained, isBlocking } from "../protection/findings.ts";
-import type { RegionProtection } from "../protection/region-protection.ts";
+import { activeElsewhere, assessedPair, explained, isBlocking } from "../rules/findings.ts";
+import type { ReplicationRules } from "../rules/replication-rules.ts";
 
 import {
   rulesFor,
   type RuleFilter,
-} from "../../../core/services/authorization/protection-rules.ts";
+} from "../../../core/services/authorization/replication-rules.ts";
 import { isSameFilter, putRule, writeStandIn } from "../stored-rules.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { since } from "../../../contract/feature-levels.ts";
-import { fetchTargetStatus } from "../protection/target-status.ts";
+import { fetchTargetStatus } from "../rules/target-status.ts";
 import { isLinkError, reached, type RegionWire } from "../region-wire.ts";
 import { retiredRegions } from "../../../core/services/authorization/retired-regions.ts";
 import { changeRetired } from "../retire-regions.ts";
@@ -35,10 +35,10 @@ import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
 
 const { readinessReport } = replicationTables;
-const { protectionRules: table } = recordTables;
+const { replicationRules: table } = recordTables;
 
-export function protectionHandlers(
-  protection: RegionProtection,
+export function ruleHandlers(
+  replicationRules: ReplicationRules,
   wire: RegionWire,
 ): HandlersFor<
   "ProtectRegion" | "UnprotectRegion" | "ListProtection" | "CheckReadiness" | "SetStandIn"
@@ -50,7 +50,7 @@ export function protectionHandlers(
     },
     UnprotectRegion: unprotectRegion,
     ListProtection: listProtection,
-    CheckReadiness: checkReadiness(protection, wire),
+    CheckReadiness: checkReadiness(replicationRules, wire),
     SetStandIn: setStandIn,
   };
 }
@@ -60,7 +60,7 @@ const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
   const { group, clock } = call.deps;
   const { to } = request;
   const standby = request.standby === true ? { standby: true } : undefined;
-  requireSupport(group.view, standby ? "standby" : "protection");
+  requireSupport(group.view, standby ? "standby" : "replicationRules");
   requireKnown(call, to);
   const filter = filterOf(request);
   if (!isSharedWith(group.view, to)) await shareIdentities(call, { region: to });
@@ -102,21 +102,24 @@ const listProtection: Handler<"ListProtection"> = async (call) => {
 };
 
 /** Also requires permission to list secrets, because the findings name them. */
-function checkReadiness(protection: RegionProtection, wire: RegionWire): Handler<"CheckReadiness"> {
+function checkReadiness(
+  replicationRules: ReplicationRules,
+  wire: RegionWire,
+): Handler<"CheckReadiness"> {
   return async (call, request) => {
     const { to, maxLagSeconds, cached } = request;
     const { region } = call.deps.identity;
     const active = to === region ? activeElsewhere(call.deps) : undefined;
     if (active !== undefined) {
       // The active region reports this assessment here. If it fails to, the last must not count.
-      if (cached !== true && maxLagSeconds === undefined) protection.forgetAssessed(active);
+      if (cached !== true && maxLagSeconds === undefined) replicationRules.forgetAssessed(active);
       return ownReadiness(call, wire, active, request);
     }
     const known = requireKnown(call, to);
     const isCached = cached === true && maxLagSeconds === undefined;
-    const recent = isCached ? protection.recentAssessment(to) : undefined;
+    const recent = isCached ? replicationRules.recentAssessment(to) : undefined;
     const { replicas, ...readiness } =
-      recent ?? (await protection.assess(call, known, maxLagSeconds));
+      recent ?? (await replicationRules.assess(call, known, maxLagSeconds));
     // This is normal in a standby, so only a caller who asks there is told.
     const isStandby = readiness.secrets === 0 && replicas > 0;
     const gaps = isStandby ? [{ kind: "only_replicas", count: replicas, examples: [] }] : [];
@@ -160,7 +163,7 @@ const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
     return {};
   }
   if (enabled) {
-    requireSupport(call.deps.group.view, "protection");
+    requireSupport(call.deps.group.view, "replicationRules");
     requireKnown(call, region);
     const { view } = call.deps.group;
     if (!isSharedWith(view, region) && !isRebuilt(view, region)) {

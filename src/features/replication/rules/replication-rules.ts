@@ -13,7 +13,7 @@ import { assessReadiness, reportFindings, type Readiness } from "./readiness.ts"
 import { BackgroundJob, jobCall, type JobDeps } from "../../../core/services/background-job.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
-export interface RegionProtectionDeps
+export interface ReplicationRulesDeps
   extends Omit<RegionLinksDeps, "onRound" | "fetchLatest">, Pick<JobDeps, "jobs"> {
   /** The last error of the link to a region. */
   readonly troubleWith: (region: string) => string | undefined;
@@ -45,13 +45,13 @@ interface Target {
   assessment: Assessment | undefined;
 }
 
-export class RegionProtection {
-  readonly #deps: RegionProtectionDeps;
+export class ReplicationRules {
+  readonly #deps: ReplicationRulesDeps;
   readonly #targets = new Map<string, Target>();
   readonly #assessedBy = new Map<string, Pick<Readiness, "findings"> & { atMs: number }>();
   readonly #closing = new AbortController();
 
-  constructor(deps: RegionProtectionDeps) {
+  constructor(deps: ReplicationRulesDeps) {
     this.#deps = deps;
   }
 
