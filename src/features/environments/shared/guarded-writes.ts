@@ -9,11 +9,11 @@ type RequestFor<Method extends keyof OperationMethods> = NonNullable<
   Parameters<OperationMethods[Method]>[0]
 >;
 
-/** These are the methods whose requests have the fields `rejectBreaks` and `overrideProtection`. */
+/** These are the methods whose requests have the field `rejectBreaks`. */
 export type GuardedMethod = {
   [Method in keyof OperationMethods]: RequestFor<Method> extends Record<string, never>
     ? never
-    : "overrideProtection" extends keyof RequestFor<Method>
+    : "rejectBreaks" extends keyof RequestFor<Method>
       ? Method
       : never;
 }[keyof OperationMethods];
@@ -47,6 +47,16 @@ const equivalents: {
   approveProposal: () => [],
   adoptOrphan: () => [],
   createLeasedSecret: () => [],
+  // No batch can express these writes, so only the server's rejection tells their effect.
+  recreateSecret: () => [],
+  rotateSecret: () => [],
+  removeRegionsFromReplication: () => [],
+  scheduleKeyDeletion: () => [],
+  createAlias: () => [],
+  updateAlias: () => [],
+  deleteAlias: () => [],
+  tagKey: () => [],
+  untagKey: () => [],
 };
 
 export function isGuardedMethod(method: string): method is GuardedMethod {
