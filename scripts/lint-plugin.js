@@ -47,7 +47,7 @@ const packageOwners = new Map([
 
 /** These client methods can stop an environment. A test compares them with the operations. */
 const guardedMethod =
-  "/^(changeSecrets|(create|update|delete|restore|createLeased)Secret|putSecretValue|updateSecretVersionStage|(tag|untag)Resource|approveProposal|adoptOrphan)$/";
+  "/^(changeSecrets|(create|update|delete|restore|recreate|rotate|createLeased)Secret|putSecretValue|updateSecretVersionStage|(tag|untag)(Resource|Key)|(create|update|delete)Alias|scheduleKeyDeletion|removeRegionsFromReplication|approveProposal|adoptOrphan)$/";
 
 const vagueName =
   /^(index|utils?|helpers?|common|shared|misc|types|constants|.*-(utils?|helpers?|manager|impl))\.tsx?$/;

@@ -6,6 +6,20 @@ export const leaseService = "holdfast.leases";
 /** Finds the name of a leased database user. */
 export const leasedName = /hf_[a-z\d]{29}/;
 
+/** The JSON keys of a leased login. It lacks those that the superuser's secret does not give. */
+export const leasedLoginKeys = [
+  "engine",
+  "host",
+  "port",
+  "dbname",
+  "username",
+  "password",
+  "ssl",
+  "sslrootcert",
+  "leaseId",
+  "expiresAt",
+] as const;
+
 export interface LeaseVersion {
   /** Of the secret's ARN without its region. Its database users are named `hf_` and this. */
   readonly hash: string;

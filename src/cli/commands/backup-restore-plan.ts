@@ -145,7 +145,7 @@ async function planRecreation(
     const where = secretRegionIn(arn) === secret.backup.region ? "its old" : "a new";
     steps.push({
       description: `Create it under ${where} ARN, with ${settingsText({ kmsKeyId, tags })}`,
-      run: () => client.recreateSecret({ ...settings, name, arn, kmsKeyId, tags }),
+      run: (writer) => writer.send("recreateSecret", { ...settings, name, arn, kmsKeyId, tags }),
     });
   }
   if (

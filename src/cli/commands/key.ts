@@ -33,6 +33,7 @@ import {
   warnOfSilentRegions,
 } from "./key-use.ts";
 import { confirmAliasChange } from "./used-keys.ts";
+import { Writer } from "../changes/writer.ts";
 
 interface KeyOptions {
   readonly description?: string;
@@ -100,13 +101,15 @@ export const commands = [
     .option("--description <text>", "a description")
     .option("--tag <key=value>", "a tag; repeatable", collectTag)
     .option(...untagOption)
-    .call(async (client, keyId: string, { description, tag: tags, untag: tagKeys }: KeyOptions) => {
+    .call(async (client, keyId: string, options: KeyOptions, self: Command) => {
+      const { description, tag: tags, untag: tagKeys } = options;
       if ((description ?? tags ?? tagKeys) === undefined) {
         throw new UsageError("Nothing to change: use --description, --tag or --untag");
       }
       if (description !== undefined) await client.updateKeyDescription({ keyId, description });
-      if (tagKeys !== undefined) await client.untagKey({ keyId, tagKeys });
-      if (tags !== undefined) await client.tagKey({ keyId, tags });
+      const writer = new Writer(client, self);
+      if (tagKeys !== undefined) await writer.send("untagKey", { keyId, tagKeys });
+      if (tags !== undefined) await writer.send("tagKey", { keyId, tags });
       return describeKey(client, keyId);
     }),
 
@@ -143,7 +146,7 @@ export const commands = [
     .option("--window <days>", "the waiting period, 7 to 30 days; 30 by default", days)
     .option("--force", "even if secrets or applications use it; their data is then lost")
     .call(async (client, keyId: string, { window, force }: DeleteOptions, self: Command) => {
-      const message = await client.scheduleKeyDeletion({
+      const message = await new Writer(client, self).send("scheduleKeyDeletion", {
         keyId,
         pendingWindowInDays: window,
         force,
@@ -167,10 +170,15 @@ export const commands = [
   command("key alias create", "create an alias for a key", `${example} KEY-ID`)
     .argument("<name>", "the alias, such as alias/payments")
     .argument(...keyArgument)
-    .call(async (client, aliasName: string, targetKeyId: string) => {
-      const message = await client.createAlias({ aliasName, targetKeyId });
-      return reply("CreateAliasResponse", message, `${aliasName} is an alias of ${targetKeyId}.`);
-    }),
+    .call(
+      async (client, aliasName: string, targetKeyId: string, ...[, self]: [object, Command]) => {
+        const message = await new Writer(client, self).send("createAlias", {
+          aliasName,
+          targetKeyId,
+        });
+        return reply("CreateAliasResponse", message, `${aliasName} is an alias of ${targetKeyId}.`);
+      },
+    ),
 
   command(
     "key alias move",
@@ -180,15 +188,25 @@ export const commands = [
     .argument(...aliasArgument)
     .argument(...keyArgument)
     .addOption(yesOption)
-    .call(async (client, aliasName: string, targetKeyId: string, options: PlanOptions) => {
-      await confirmAliasChange(client, { alias: aliasName, target: targetKeyId }, options);
-      const message = await client.updateAlias({ aliasName, targetKeyId });
-      return reply(
-        "UpdateAliasResponse",
-        message,
-        `${aliasName} is now an alias of ${targetKeyId}.`,
-      );
-    }),
+    .call(
+      async (
+        client,
+        aliasName: string,
+        targetKeyId: string,
+        ...[options, self]: [PlanOptions, Command]
+      ) => {
+        await confirmAliasChange(client, { alias: aliasName, target: targetKeyId }, options);
+        const message = await new Writer(client, self).send("updateAlias", {
+          aliasName,
+          targetKeyId,
+        });
+        return reply(
+          "UpdateAliasResponse",
+          message,
+          `${aliasName} is now an alias of ${targetKeyId}.`,
+        );
+      },
+    ),
 
   command("key alias list", "list the aliases", "")
     .replacedBy(commandLine("key list"))
@@ -203,9 +221,9 @@ export const commands = [
   command("key alias delete", "delete an alias", example)
     .argument(...aliasArgument)
     .addOption(yesOption)
-    .call(async (client, aliasName: string, options: PlanOptions) => {
+    .call(async (client, aliasName: string, options: PlanOptions, self: Command) => {
       await confirmAliasChange(client, { alias: aliasName }, options);
-      const message = await client.deleteAlias({ aliasName });
+      const message = await new Writer(client, self).send("deleteAlias", { aliasName });
       return reply("DeleteAliasResponse", message, `Deleted ${aliasName}.`);
     }),
 

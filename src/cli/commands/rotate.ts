@@ -6,6 +6,7 @@ import type { RotationFinding } from "../../generated/public-contract.ts";
 import { isCallError } from "../core/errors.ts";
 import { confirm, mayPrompt, yesOption } from "../core/input.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
+import { Writer } from "../changes/writer.ts";
 
 /** A rotation function's check may wait 30 seconds for a database. */
 export const checkDeadline = { deadlineMs: 45_000 };
@@ -26,7 +27,11 @@ export async function rotate(
   const hasObjection = await warnOfObjections(client, check, self);
   if (hasObjection && rotateImmediately !== false && mayPrompt(self)) await confirm({}, "yes");
   const requireRelinked = self.opts()["force"] !== true;
-  return reply("RotateSecretResponse", await client.rotateSecret({ ...request, requireRelinked }));
+  const writer = new Writer(client, self);
+  return reply(
+    "RotateSecretResponse",
+    await writer.send("rotateSecret", { ...request, requireRelinked }),
+  );
 }
 
 /** Like `rotate`, for a rotation that is waiting, has failed or was cancelled. */

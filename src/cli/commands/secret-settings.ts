@@ -17,6 +17,7 @@ import { cancelRotationCommand } from "./rotation.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import { writeSecret } from "./write-secret.ts";
 import { checkDeadline, rotate, rotateOptions } from "./rotate.ts";
+import { Writer } from "../changes/writer.ts";
 
 interface RotateOptions {
   readonly function?: string;
@@ -183,15 +184,25 @@ export const settingsCommands = [
   )
     .argument(...secretArgument)
     .argument("<region...>", "the replica regions", collectRegion)
-    .call(async (client, secretId: string, removeReplicaRegions: string[]) => {
-      const before = await unlessDenied(client.describeSecret({ secretId }));
-      const absent = removeReplicaRegions.filter(
-        (region) => before?.replicationStatus.every((each) => each.region !== region) === true,
-      );
-      await requireLinked(client, absent);
-      const message = await client.removeRegionsFromReplication({ secretId, removeReplicaRegions });
-      return reply("RemoveRegionsFromReplicationResponse", message, replicaTable);
-    }),
+    .call(
+      async (
+        client,
+        secretId: string,
+        removeReplicaRegions: string[],
+        ...[, self]: [object, Command]
+      ) => {
+        const before = await unlessDenied(client.describeSecret({ secretId }));
+        const absent = removeReplicaRegions.filter(
+          (region) => before?.replicationStatus.every((each) => each.region !== region) === true,
+        );
+        await requireLinked(client, absent);
+        const message = await new Writer(client, self).send("removeRegionsFromReplication", {
+          secretId,
+          removeReplicaRegions,
+        });
+        return reply("RemoveRegionsFromReplicationResponse", message, replicaTable);
+      },
+    ),
 
   command(
     "secret stop-replication",

@@ -88,7 +88,7 @@ export async function setUpRotation(
         writer.apply(changes),
       ),
     check,
-    schedule: (request) => client.rotateSecret(request),
+    schedule: (request) => writer.send("rotateSecret", request),
     accept: (request) => client.acceptObjections(request),
   });
   const Scheduled = result.outcome === "passed";

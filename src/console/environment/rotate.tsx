@@ -225,7 +225,7 @@ function useSetup(onDone: () => void, onFailed: () => void) {
       check: (request) => call("CheckRotation", request),
       accept: (request) => call("AcceptObjections", request),
       schedule: (request) =>
-        call("RotateSecret", { ...request, clientRequestToken: crypto.randomUUID() }),
+        callWithGuard("RotateSecret", { ...request, clientRequestToken: crypto.randomUUID() }),
     };
     try {
       const checked = await checkPlan(plan, calls);

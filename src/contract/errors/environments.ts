@@ -12,12 +12,14 @@ export const environmentErrors = {
     ({ name, reason }) => `The environment ${name} cannot be read. ${reason}.`,
   ),
   /** `count` is 0 if no break was found, but the check ran out of time. */
-  environments_broken: error<{ problems: readonly string[]; count?: number }>(
+  environments_broken: error<{ problems: readonly string[]; count?: number; isLockOut?: true }>(
     invalidState,
-    ({ problems, count = 1 }) =>
-      count === 0
+    ({ problems, count = 1, isLockOut }) => {
+      if (isLockOut) return `This change would lock readers out. ${problems.join(" ")}`;
+      return count === 0
         ? `This change may stop an environment. ${problems.join(" ")}`
-        : `With this change, ${count > 1 ? `${count} environments` : "an environment"} would no longer resolve. ${problems.join(" ")}`,
+        : `With this change, ${count > 1 ? `${count} environments` : "an environment"} would no longer resolve. ${problems.join(" ")}`;
+    },
   ),
   /** `environment` is present if the write stops only one, and the caller may see it. */
   environment_protected: error<{ environment?: string; problems: readonly string[] }>(

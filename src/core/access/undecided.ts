@@ -21,12 +21,13 @@ export function assuming(policies: AccessPolicies, assumption: Assumption): Acce
     );
     return { name, named, policy: { statements }, readsOnly };
   };
-  const { identity, boundary, session, resource } = policies;
+  const { identity, boundary, session, resource, confinedTo } = policies;
   return {
     identity: identity.map(assumed),
     boundary: boundary && assumed(boundary),
     session,
     resource: resource && assumed(resource),
+    confinedTo: confinedTo?.map(assumed),
   };
 }
 

@@ -7,7 +7,12 @@ import type { RegionMembership } from "../consensus/membership/region-membership
 import type { NodeId } from "../../base/ids.ts";
 import type { ForwardedResponse, ForwardedRequest, RaftGroup } from "../consensus/raft-group.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { DraftOf, PublicOperationName, ResponseOf } from "../../contract/operations.ts";
+import type {
+  DraftOf,
+  PublicOperationName,
+  ResponseOf,
+  OperationName,
+} from "../../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import type { SecretLimits, SecretRecord, VersionId } from "../secrets/secret.ts";
 import type { AuthorizationDeps, Authorize } from "./authorization/authorization.ts";
@@ -41,6 +46,8 @@ export interface ServiceDeps {
   readonly authorize: Authorize;
   /** Set while a request is only simulated: its denials are not recorded. */
   readonly isSimulated?: true;
+  /** The operation that is being served. A job has none. */
+  readonly operation?: OperationName;
   /** Set during a request that says how its writes are to be checked against environments. */
   readonly writeOptions?: WriteOptions | undefined;
   /** The state that `authorize` decides on. */

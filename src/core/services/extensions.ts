@@ -12,8 +12,8 @@ import type {
 } from "./requirements.ts";
 import type { FindConditions } from "./conditions.ts";
 import type { OperationCall } from "./operation-call.ts";
-import type { SecretCommand, Step, ChangeSecrets } from "../machine/change-secrets.ts";
-import type { Reply } from "../machine/command.ts";
+import type { Step } from "../machine/change-secrets.ts";
+import type { Reply, Command } from "../machine/command.ts";
 import type { SecretRecord, SecretTarget } from "../secrets/secret.ts";
 import type { VersionChoice } from "../secrets/queries/get-secret-value.ts";
 import type { ServiceDeps } from "./deps.ts";
@@ -76,8 +76,10 @@ export interface Needs {
   readonly sources: readonly string[];
   /** Names the secrets in `uses` to which no value refers. */
   readonly unused: readonly string[];
-  /** Returns every permission that this reader needs in order to read the whole environment. */
+  /** Returns every permission that this caller needs for GetEnvironment to serve it whole. */
   readonly permissions: (reader: CallerInState) => readonly Permission[];
+  /** Returns what a caller needs to count as a reader, through any of the ways to read. */
+  readonly toBeReader: (caller: CallerInState) => Iterable<Permission>;
 }
 
 /**
@@ -92,13 +94,13 @@ export interface Environments {
    */
   readonly acceptanceOf: (call: OperationCall, planned: PlannedSecret) => Promise<Step | undefined>;
   /**
-   * Every command that changes secrets passes through this hook, except those of replication. If
-   * the command may affect an environment, the hook checks and proposes it, and returns the reply.
-   * Otherwise the hook returns undefined, and the core must propose the command in the same turn.
+   * Every command passes through this hook. If the command may affect an environment, the hook
+   * checks and proposes it, and returns the reply. Otherwise the hook returns undefined, and the
+   * core must propose the command in the same turn.
    */
   readonly guardWrite: (
     call: Pick<OperationCall, "deps" | "caller">,
-    command: SecretCommand | ChangeSecrets,
+    command: Command,
   ) => Promise<Reply> | undefined;
   /**
    * A batch can request checks of how it affects environments. This hook runs those checks, and

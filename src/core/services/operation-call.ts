@@ -49,19 +49,16 @@ export function callWith(
 }
 
 /**
- * Proposes a command, and throws if it is rejected. Every change of a secret must go through this
- * function, because it is where the server keeps a write from stopping an environment.
+ * Proposes a command, and throws if it is rejected. Every command must go through this function,
+ * because it is where the server keeps a write from stopping an environment.
  */
 export async function propose<C extends Command>(
   { deps, caller }: Pick<OperationCall, "deps" | "caller">,
   command: C,
 ): Promise<ReplyTo<C>> {
   requireWaiting({ deps, caller });
-  const any: Command = command;
-  if ("arn" in any || any.kind === "change_secrets") {
-    const guarded = deps.extensions.environments?.guardWrite({ deps, caller }, any);
-    if (guarded !== undefined) return guarded;
-  }
+  const guarded = deps.extensions.environments?.guardWrite({ deps, caller }, command);
+  if (guarded !== undefined) return guarded;
   const outcome = await deps.group.propose(command, caller);
   if (!outcome.ok) throw new RefusedError(outcome.refusal);
   return outcome.reply;

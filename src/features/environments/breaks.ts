@@ -139,10 +139,12 @@ async function findNewProblems(
     return { read: [], run: [], protection: [] };
   }
   const before = await inspect(batch.before, target, purpose);
+  const protection = (await rules?.findProblems(target, before, after)) ?? [];
+  // A repair uncovers the problems that the environment's failure as a whole has hidden.
+  if (rules && before.graph === undefined) return { read: [], run: [], protection };
   const read = subtract(after.read, before.read);
   const newForRun = subtract(after.run, before.run);
   const run = subtract(newForRun, read);
-  const protection = (await rules?.findProblems(target, before, after)) ?? [];
   return { read: [...read.values()], run: [...run.values()], protection };
 }
 

@@ -4,7 +4,7 @@
 import { maxNamedProblems, type Problem } from "./problems.ts";
 import { type Break, type Unreadable, findBreaks, isProtectedIn, listProblems } from "./breaks.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { PlannedBatch } from "./planned-batch.ts";
+import { PlannedBatch, type Reached } from "./planned-batch.ts";
 import type { PlannedSecret } from "../../core/services/extensions.ts";
 import type { ProtectionOutcome } from "../../core/consensus/raft-group.ts";
 import { foldersNamedBy } from "./snapshot.ts";
@@ -14,11 +14,14 @@ import { recordQuoted } from "./quoted-values.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { unlessEmpty } from "../../base/unless-empty.ts";
 import { hiddenLoss } from "./shared/effect.ts";
+import type { PlannedWrite } from "./write-steps.ts";
 
 type Planned = ReadonlyMap<string, PlannedSecret>;
 
 /** An audit record names at most this many overridden environments. */
 const maxAudited = 20;
+/** Each takes about a millisecond, while other writes to it wait. See docs/reference/limits.md. */
+const maxProtectedReached = 1_000;
 
 /**
  * Throws `environments_broken` if an environment would no longer resolve on the server, or
@@ -54,7 +57,7 @@ export async function checkBatch(
  */
 export async function checkPlannedWrite(
   call: OperationCall,
-  planned: Planned,
+  { secrets, keyWrites }: PlannedWrite,
   folders: readonly string[],
 ): Promise<ProtectionOutcome | undefined> {
   const {
@@ -63,11 +66,14 @@ export async function checkPlannedWrite(
     plainEnvironments = [],
   } = call.deps.writeOptions ?? {};
   if (folders.length === 0 && !checksAll) return undefined;
-  const batch = new PlannedBatch(call, planned);
-  const targets = folders.filter((each) => maySeeDefinition(call, each));
-  const hidden = folders.filter((each) => !targets.includes(each));
+  if (folders.length > maxProtectedReached) {
+    if (overrideProtection) return { isProtectionUnchecked: true };
+    const problem = `This write reaches ${folders.length} protected environments, and the server checks at most ${maxProtectedReached}.`;
+    throw refuseCall("environment_protected", { problems: [problem] });
+  }
+  const batch = new PlannedBatch(call, secrets, keyWrites);
   const lists = plainEnvironments.map((each) => each.folders ?? []);
-  const reached = checksAll ? await batch.findReached(lists) : { targets, hidden };
+  const reached = checksAll ? await batch.findReached(lists) : splitByVisibility(call, folders);
   const { breaks, unchecked, lateCount, isProtectionUnchecked } = await findBreaks(batch, reached);
   const stopped = breaks.filter(({ isProtected }) => isProtected);
   if (!overrideProtection) {
@@ -94,10 +100,38 @@ export async function checkPlannedWrite(
   };
 }
 
+/**
+ * Throws `environments_broken` if a write that is exempt from protection, such as a change of tags,
+ * would lock a reader out of one of the protected environments `folders`. Our clients then ask, and
+ * repeat the write without `rejectBreaks`.
+ */
+export async function checkExemptWrite(
+  call: OperationCall,
+  { secrets, keyWrites }: PlannedWrite,
+  folders: readonly string[],
+): Promise<undefined> {
+  const batch = new PlannedBatch(call, secrets, keyWrites);
+  const reached = splitByVisibility(call, folders.slice(0, maxProtectedReached));
+  const { breaks } = await findBreaks(batch, reached);
+  const lockOutsOf = ({ protection }: Break) => protection.filter(({ isLockOut }) => isLockOut);
+  throwIfBroken(call, breaks, lockOutsOf, { isLockOut: true });
+}
+
+function splitByVisibility(
+  call: OperationCall,
+  folders: readonly string[],
+): Pick<Reached, "targets" | "hidden"> {
+  const targets: string[] = [];
+  const hidden: string[] = [];
+  for (const each of folders) (maySeeDefinition(call, each) ? targets : hidden).push(each);
+  return { targets, hidden };
+}
+
 function throwIfBroken(
   call: OperationCall,
   all: readonly Break[],
   select: (broken: Break) => readonly Problem[],
+  facts: { readonly isLockOut?: true } = {},
 ): void {
   const breaks = all.filter((each) => select(each).length > 0);
   if (breaks.length === 0) return;
@@ -108,7 +142,7 @@ function throwIfBroken(
   if (hidden > 0) {
     problems.push(`${formatCount(hidden, "environment")} that you may not see would stop working.`);
   }
-  throw refuseCall("environments_broken", { problems, count: breaks.length });
+  throw refuseCall("environments_broken", { ...facts, problems, count: breaks.length });
 }
 
 function rejectProtected(
@@ -118,8 +152,8 @@ function rejectProtected(
 ): void {
   const named = nameProblems(call, stopped, listProblems);
   const problems = named.map(
-    ({ where, messages }) =>
-      `${where} is protected, and this would stop it: ${messages.join("; ")}.`,
+    ({ where, messages, isCertain }) =>
+      `${where} is protected, and this ${isCertain ? "would" : "could"} stop it: ${messages.join("; ")}.`,
   );
   const hidden = stopped.filter(({ isHidden }) => isHidden);
   const hiddenStopping = hidden.filter(({ read, run }) => read.length + run.length > 0).length;
@@ -142,7 +176,11 @@ function nameProblems(
   call: OperationCall,
   breaks: readonly Break[],
   select: (broken: Break) => readonly Problem[],
-): readonly { readonly where: string; readonly messages: readonly string[] }[] {
+): readonly {
+  readonly where: string;
+  readonly messages: readonly string[];
+  readonly isCertain: boolean;
+}[] {
   const visible = breaks.filter(({ isHidden }) => !isHidden).slice(0, maxNamedProblems);
   const perEnvironment = Math.floor(maxNamedProblems / visible.length);
   return visible.map((broken) => {
@@ -153,6 +191,7 @@ function nameProblems(
       "caller",
     );
     const messages = [...new Set(problems.map(({ message }) => message))];
-    return { where: foldersNamedBy(broken.target).join(" + "), messages };
+    const isCertain = listProblems(broken).length > 1 || !broken.protection[0]?.isUncertain;
+    return { where: foldersNamedBy(broken.target).join(" + "), messages, isCertain };
   });
 }

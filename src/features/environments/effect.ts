@@ -23,6 +23,7 @@ import { type Author, recordQuoted } from "./quoted-values.ts";
 import { type Break, type Unreadable, findBreaks, isProtectedIn, listProblems } from "./breaks.ts";
 import { ReaderEffects } from "./reader-effects.ts";
 import { findOpeningShares, findUnusedShares } from "./share-effects.ts";
+import { areExempt } from "./write-steps.ts";
 
 export type Effect = NonNullable<ResponseOf<"ChangeSecrets">["effect"]>;
 
@@ -48,7 +49,10 @@ export async function computeEffect(
   const { clock } = call.deps;
   const batch = new PlannedBatch(call, planned);
   const reached = await batch.findReached(lists);
-  const { breaks, unchecked } = await findBreaks(batch, reached, unreadable);
+  const steps = [...planned.values()].flatMap((each) => each.steps);
+  const { breaks, unchecked } = areExempt(call.deps.group.view, steps)
+    ? { breaks: [], unchecked: [] }
+    : await findBreaks(batch, reached, unreadable);
 
   const readers = new ReaderEffects(batch);
   const unlisted = new Map(breaks.map((each) => [each.target, each]));

@@ -5,6 +5,9 @@
 // `shared/`. The role may read all that is needed now, but not `shared/HOST`, so it is locked out.
 // The finding also says whether sharing `shared/` with the environment's readers would help.
 //
+// A reader must also be able to decrypt each secret's next value, which a rotation may write at any
+// time. A secret's chosen key is therefore a need too, even while its values are under another.
+//
 // The search simulates the reads of each principal that the caller may inspect. If it cannot cover
 // all principals, or runs out of time, its result says so.
 import { definitionName } from "../../contract/environment-definition.ts";
@@ -16,27 +19,32 @@ import type { Authorize } from "../../core/services/authorization/authorization.
 import { effectivePolicies } from "../../core/services/authorization/effective-policies.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { predicting } from "../../core/services/prediction/predict.ts";
-import { isMet, required, type CallerInState } from "../../core/services/requirements.ts";
-import { secretRequirements } from "../../core/services/secrets/requirements.ts";
+import { isMet, type CallerInState } from "../../core/services/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
-import { toReadEnvironment } from "./definitions.ts";
-import { ownFolder } from "./snapshot.ts";
-import { isDescribable, toRead, type Version } from "./sources.ts";
+import { ownFolder, hasDefinition } from "./snapshot.ts";
+import { isDescribable, type Version } from "./sources.ts";
 import { type Graph, findVisible } from "./graph.ts";
 import type { LockedOutReader } from "./shared/affected-environments.ts";
 import { knownCallers, type CallersAround } from "../../core/services/prediction/known-callers.ts";
+import { readsPlainFolder, toBeginRead, toBeReader, toReadVersion } from "./readers.ts";
+import { chosenKey, keyUse } from "../../core/services/keys/key-use.ts";
+import { keyIdOf } from "../../core/secrets/data-keys.ts";
 
 /** This limit is documented in docs/reference/limits.md. */
 export const readerSearchMs = 2_000;
 
-/** A need is a secret to which a reader must have access in order to read the environment. */
+/** A need is something that a reader must be allowed to do, for one secret. */
 interface ReaderNeed {
+  /**
+   * - `beginning`: to begin the read. The secret is the environment's definition.
+   * - `value`: to read one version.
+   * - `next_value`: to decrypt with the key that the secret has chosen.
+   */
+  readonly kind: "beginning" | "value" | "next_value";
   readonly name: string;
   readonly version: Version;
-  /** Needs are equal if they have the same secret, selector of a version, and encryption key. */
+  /** Needs are equal if they have the same kind, secret, selector of a version, and key. */
   readonly id: string;
-  /** This is true for the environment's own definition, which a reader only has to see. */
-  readonly isDefinition?: true;
   /**
    * If the secret is in one of the environment's folders, the source is that folder, such as
    * `shared/`. For any other secret, the source is the secret's name, such as `keys/MAIL`.
@@ -47,7 +55,8 @@ interface ReaderNeed {
 interface ChangedNeeds {
   /** Holds the needs before the batch, by their IDs. */
   readonly present: ReadonlyMap<string, ReaderNeed>;
-  readonly added: readonly ReaderNeed[];
+  /** Holds the new needs, and the present ones whose policies may now decide differently. */
+  readonly changed: readonly ReaderNeed[];
 
   /** Names the folders and secrets outside its own folder that the environment begins to need. */
   readonly newSources: readonly string[];
@@ -69,8 +78,8 @@ interface Search {
 export class ReaderSearch {
   readonly #callersAround: CallersAround;
   /**
-   * Remembers for each principal one need that it does not meet now. The principal is no reader of
-   * any other environment with this need, so the search can skip it there.
+   * Remembers for each principal one inherited need that it does not meet now. If it may not read
+   * `shared/HOST`, the search can skip it in every other environment that needs that secret.
    */
   readonly #deniedSecrets = new Map<Principal, string>();
 
@@ -79,25 +88,23 @@ export class ReaderSearch {
     this.#callersAround = knownCallers(inspector);
   }
 
-  /** Finds the principals that meet every present need, but not every added one. */
+  /** Finds the present readers that would not meet every changed need. */
   async search(
     before: Graph,
     after: Graph,
-    { present, added }: ChangedNeeds,
+    { present, changed }: ChangedNeeds,
     { untilMs, minCallers = 0 }: Bound,
   ): Promise<Search> {
-    // An environment without present needs is new or empty, and so has no readers to lose.
-    if (added.length === 0 || present.size === 0) return { lockOuts: [], isComplete: true };
+    // An empty folder without a definition has no readers to lose.
+    const isNew = before.links.size === 0 && !hasDefinition(before.snapshot);
+    if (changed.length === 0 || isNew) return { lockOuts: [], isComplete: true };
     const { deps, caller } = before.state.call;
     const slices = new WorkSlices(deps.clock, caller.deadlineMs);
     const home = ownFolder(after.snapshot).prefix;
     const candidates = await this.#callersAround(home);
     if (candidates === undefined) return { lockOuts: [], isComplete: false };
-    // The search tries the secrets outside the environment's own folder first. If a principal may
-    // not read `shared/HOST`, `#deniedSecrets` records that name, and the search can skip the
-    // principal in every other environment that needs `shared/HOST`.
-    const inheritedFirst = [...present.values()].sort(
-      (one, other) => Number(one.source === home) - Number(other.source === home),
+    const inherited = [...present.values()].filter(
+      ({ kind, source }) => kind === "value" && source !== home,
     );
     const lockOuts: LockedOutReader[] = [];
     let tried = 0;
@@ -111,91 +118,82 @@ export class ReaderSearch {
       if (deniedSecret !== undefined && present.has(deniedSecret)) continue;
       const callBefore = simulateCall(before, principal);
       const callAfter = simulateCall(after, principal);
-      if (added.every((each) => meetsNeed(callAfter, each))) continue;
-      if (this.#findUnmetNeed(callBefore, inheritedFirst) !== undefined) continue;
-      const unmet = added.filter(
-        (each) => !meetsNeed(callAfter, each) && !isLeftOut(callAfter, after, each),
+      if (changed.every((each) => meetsNeed(callAfter, after, each))) continue;
+      const denied = inherited.find((each) => !meetsNeed(callBefore, before, each));
+      if (denied !== undefined) this.#deniedSecrets.set(principal, denied.id);
+      if (denied !== undefined || !isMet(callBefore, toBeReader(callBefore, before))) continue;
+      // A present reader may already be unable to decrypt the next value. That is not this batch's
+      // doing.
+      const unmet = changed.filter(
+        (each) =>
+          !meetsNeed(callAfter, after, each) &&
+          (present.has(each.id)
+            ? meetsNeed(callBefore, before, each)
+            : !isLeftOut(callAfter, { before, after }, each)),
       );
       lockOuts.push(...describeLockOuts(name, callAfter, after, unmet));
     }
     return { lockOuts, isComplete: !candidates.isPartial };
   }
-
-  /**
-   * Returns a present need that the principal does not meet, which shows that the principal is not
-   * a reader. Records the denial in `#deniedSecrets`, for the search in other environments.
-   */
-  #findUnmetNeed(call: CallerInState, present: readonly ReaderNeed[]): ReaderNeed | undefined {
-    // In an environment without variables, the only need is the definition. `meetsNeed` accepts any
-    // principal who may describe the definition, so it would count the holder of a mere `list`
-    // grant as a reader. A single need is therefore tested with GetSecretValue.
-    if (present.length === 1) return present.find((each) => !mayReadSecret(call, each));
-    const unmet = present.find((each) => !meetsNeed(call, each));
-    if (unmet !== undefined) this.#deniedSecrets.set(call.caller.principal, unmet.id);
-    return unmet;
-  }
 }
 
-/**
- * `possible` names further secrets that count as new sources, although no known value needs them.
- */
+interface Comparison {
+  /** Names further secrets that count as new sources, although no known value needs them. */
+  readonly possible?: readonly string[];
+  /** Says whether policies may decide differently for the secret, as after a change of its tags. */
+  readonly isRetagged?: (name: string) => boolean;
+}
+
 export function compareNeeds(
   before: Graph,
   after: Graph,
-  possible: readonly string[],
+  { possible = [], isRetagged }: Comparison,
 ): ChangedNeeds {
   const home = ownFolder(after.snapshot).prefix;
   const present = listNeeds(before);
-  const future = listNeeds(after);
+  const future = [...listNeeds(after).values()];
+  const changed = future.filter(({ id, name }) => !present.has(id) || isRetagged?.(name));
+
   const declaredBefore = new Set([...listFolders(before), ...before.snapshot.used.keys()]);
-
-  // If a definition lists nothing under `include` or `uses`, `holdfast run` works without access to
-  // it. Such a definition therefore does not count as a need.
-  //
-  // The exception is an environment that has no variables before the batch. Its definition stays in
-  // `present`, because the search has no other secret by which to recognize the present readers.
-  const definition = definitionName(home);
-  const sourcesAfter = ownFolder(after.snapshot).definedBy?.definition?.sources ?? [];
-  const hadSources = declaredBefore.size > 1;
-  if (sourcesAfter.length === 0) future.delete(definition);
-  if (!hadSources && present.size > 1) present.delete(definition);
-  const added = [...future.values()].filter(({ id }) => !present.has(id));
-
   const presentSources = new Set(Array.from(present.values(), ({ source }) => source));
   const newlyIncluded = listFolders(after).filter((each) => !declaredBefore.has(each));
-  const sources = new Set([...newlyIncluded, ...possible, ...added.map(({ source }) => source)]);
+  const sources = new Set([...newlyIncluded, ...possible, ...changed.map(({ source }) => source)]);
   const newSources = [...sources].filter(
     (each) => !presentSources.has(each) && !each.startsWith(home),
   );
-  return { present, added, newSources };
+  return { present, changed, newSources };
 }
 
 function listFolders({ snapshot }: Graph): string[] {
   return snapshot.folders.map(({ prefix }) => prefix);
 }
 
-/** Returns the definition and every secret that a variable needs, by ID. */
+/** Returns all that a reader needs, by ID. */
 function listNeeds(graph: Graph): Map<string, ReaderNeed> {
   const { links, snapshot, state } = graph;
   const needs = new Map<string, ReaderNeed>();
+  const add = (need: Omit<ReaderNeed, "id">, ...details: readonly unknown[]): void => {
+    const id = JSON.stringify([need.kind, need.name, ...details]);
+    needs.set(id, { ...need, id });
+  };
   const innermostFirst = listFolders(graph).sort((one, other) => other.length - one.length);
   const { definedBy, prefix: home } = ownFolder(snapshot);
-  if (definedBy) {
-    const { name } = definedBy;
-    needs.set(name, { id: name, name, version: {}, source: home, isDefinition: true });
-  }
+  // Without sources, a read needs no right on the definition.
+  const hasSources = Boolean(definedBy?.definition?.sources.length);
+  add({ kind: "beginning", name: definitionName(home), version: {}, source: home }, hasSources);
   for (const { name, reference: version, versionId } of links.values()) {
     const folder = snapshot.contains(name)
       ? innermostFirst.find((each) => name.startsWith(each))
       : undefined;
-    const stored =
-      versionId === undefined
-        ? undefined
-        : state.call.deps.group.view.secret(name)?.versions.get(versionId);
-    // A key's reference has the form `KEY#VERSION`, and its policy is the same for all versions.
-    const [keyId] = stored?.keyRef.split("#") ?? [];
-    const id = JSON.stringify([name, version.versionId, version.versionStage, keyId]);
-    needs.set(id, { id, name, version, source: folder ?? name });
+    const need = { name, version, source: folder ?? name };
+    const secret = state.call.deps.group.view.secret(name);
+    const keyRef = versionId === undefined ? undefined : secret?.versions.get(versionId)?.keyRef;
+    // A key's policy is the same for all of its versions.
+    const keyId = keyRef && keyIdOf(keyRef);
+    add({ ...need, kind: "value" }, version.versionId, version.versionStage, keyId);
+    const nextKey = version.versionId === undefined && chosenKey(state.call, secret?.kmsKeyId);
+    // Enabling a rotation makes the next value certain, so the need then counts as new.
+    if (nextKey) add({ ...need, kind: "next_value" }, nextKey.id, secret?.rotation?.isEnabled);
   }
   return needs;
 }
@@ -218,7 +216,7 @@ function describeLockOuts(
       ...(findVisible(after.state, name) && { secret: name }),
       isLiftedByShare:
         callWithShare !== undefined &&
-        unmetInSource.every((each) => meetsNeed(callWithShare, each)),
+        unmetInSource.every((each) => meetsNeed(callWithShare, after, each)),
     });
   }
   return [...bySource.values()];
@@ -228,29 +226,32 @@ function simulateCall({ state }: Graph, principal: Principal): CallerInState {
   return predicting(state.call.deps, principal, "caller", () => undefined);
 }
 
-function meetsNeed(call: CallerInState, need: ReaderNeed): boolean {
-  return need.isDefinition
-    ? isMet(call, toReadEnvironment(call, need.source))
-    : mayReadSecret(call, need);
+function meetsNeed(
+  call: CallerInState,
+  { snapshot }: Graph,
+  { kind, name, version }: ReaderNeed,
+): boolean {
+  if (kind === "beginning") return isMet(call, toBeginRead(call, snapshot));
+  if (kind === "value") return isMet(call, toReadVersion(call, name, version));
+  const secret = call.deps.group.view.secret(name);
+  const key = chosenKey(call, secret?.kmsKeyId);
+  return secret === undefined || isMet(call, keyUse(call, key, ["Decrypt"], { arn: secret.arn }));
 }
 
 /**
- * A folder without a definition is read as far as the reader can see it. Someone who may read only
- * `shared/prod/` does not see a new `shared/HOST`, and gets the same variables as before.
+ * A plain folder is read as far as the reader can see it. Someone who may read only `shared/prod/`
+ * does not see a new `shared/HOST`, and gets the same variables as before.
  */
-function isLeftOut(call: CallerInState, { snapshot }: Graph, { name }: ReaderNeed): boolean {
-  const { definedBy, prefix } = ownFolder(snapshot);
-  if (definedBy !== undefined || !name.startsWith(prefix)) return false;
+function isLeftOut(
+  call: CallerInState,
+  { before, after: { snapshot } }: Readonly<Record<"before" | "after", Graph>>,
+  { kind, name }: ReaderNeed,
+): boolean {
+  if (kind === "beginning" || !name.startsWith(ownFolder(snapshot).prefix)) return false;
   const secret = call.deps.group.view.secret(name);
-  return secret !== undefined && !isDescribable(call, secret);
-}
-
-function mayReadSecret(call: CallerInState, { name, version }: ReaderNeed): boolean {
-  const secret = call.deps.group.view.secret(name);
-  const permissions = secret
-    ? toRead(call, secret, version, name)
-    : required(secretRequirements, call, "GetSecretValue", { secretId: name });
-  return isMet(call, permissions);
+  if (secret === undefined || !readsPlainFolder(call, snapshot)) return false;
+  const wasNeeded = [...before.links.values()].some((each) => each.name === name);
+  return !wasNeeded && !isDescribable(call, secret);
 }
 
 /**

@@ -17,6 +17,7 @@ import { Resolution, type Link } from "./resolution.ts";
 import { ownFolder, takeSnapshot, type Snapshot } from "./snapshot.ts";
 import { toRead } from "./sources.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
+import { toBeReader } from "./readers.ts";
 
 export const findNeeds: Environments["needsOf"] = (call, folder) =>
   takeSnapshot(call, folder)
@@ -50,6 +51,7 @@ async function traceNeeds(
       ...toReadEnvironment(reader, ownFolder(snapshot).prefix),
       ...reads.flatMap(({ secret, reference }) => toRead(reader, secret, reference, secret.name)),
     ],
+    toBeReader: (caller) => toBeReader(caller, { snapshot, links }),
   };
 }
 

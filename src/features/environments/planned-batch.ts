@@ -19,6 +19,9 @@ import { reachedFolders } from "./shared/reach.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
+import type { RecordWrite } from "../../core/machine/change-records.ts";
+import { recordKey } from "../../core/machine/record-place.ts";
+import { listSources } from "./protected-sources.ts";
 
 const maxCachedPages = 64;
 
@@ -72,10 +75,16 @@ export class PlannedBatch {
   readonly before: State;
   readonly after: State;
   readonly secrets: ReadonlyMap<string, PlannedSecret>;
+  readonly changesKeys: boolean;
   /** The checks stop after half of the remaining time, so that the call can meet its deadline. */
   readonly untilMs: number;
 
-  constructor(call: OperationCall, secrets: ReadonlyMap<string, PlannedSecret>) {
+  /** `keyWrites` are the changes of keys and aliases. `secrets` then has those that use them. */
+  constructor(
+    call: OperationCall,
+    secrets: ReadonlyMap<string, PlannedSecret>,
+    keyWrites: readonly RecordWrite[] = [],
+  ) {
     const { group } = call.deps;
     const { view } = group;
     const indexed = cacheIndexPages(view);
@@ -83,7 +92,11 @@ export class PlannedBatch {
       const changedGroup = overriding(group, { view: overriding(view, overrides) });
       return callWith(call, { deps: { ...call.deps, group: changedGroup } });
     };
-    const callAfter = callWithView({ indexed, ...plannedView(view, secrets) });
+    const callAfter = callWithView({
+      indexed,
+      ...plannedView(view, secrets),
+      ...(keyWrites.length > 0 && { record: withWrites(view, keyWrites) }),
+    });
     // A secret that the caller may not read now stays unreadable in the planned state. Otherwise a
     // caller who may read secrets with the tag `team=web` could add that tag in a dry run, and
     // learn about the value without ever changing the secret.
@@ -92,10 +105,21 @@ export class PlannedBatch {
       before && !present.mayRead(before) ? before.name : [],
     );
     const cache = new SourceCache(new Set(unreadableNow));
+    // A value that one state can decrypt may be lost with its key in the other.
+    const cacheAfter = keyWrites.length > 0 ? new SourceCache(new Set(unreadableNow)) : cache;
     this.secrets = secrets;
+    this.changesKeys = keyWrites.length > 0;
     this.untilMs = (call.deps.clock.monotonicMs() + call.caller.deadlineMs) / 2;
     this.before = new State(callWithView({ indexed }), cache);
-    this.after = new State(callAfter, cache, secrets);
+    this.after = new State(callAfter, cacheAfter, secrets);
+  }
+
+  /** Returns the batch's secrets that the environment has, includes or uses. */
+  findReaching(folder: string): readonly (readonly [name: string, PlannedSecret])[] {
+    const sources = listSources(this.before.call.deps.group.view, folder);
+    return [...this.secrets].filter(([name]) =>
+      sources.some((each) => (each.endsWith("/") ? name.startsWith(each) : name === each)),
+    );
   }
 
   /**
@@ -123,6 +147,16 @@ export class PlannedBatch {
     for (const each of visibleFolders) folders.delete(each);
     return { targets, hidden: [...folders], hiddenLists: lists.length - visibleLists.length };
   }
+}
+
+/** Returns a replacement for `view.record` that shows the writes as applied. */
+function withWrites(view: QueryView, writes: readonly RecordWrite[]): QueryView["record"] {
+  const written = new Map(writes.map((each) => [recordKey(each), each]));
+  return (place) => {
+    const write = written.get(recordKey(place));
+    if (write === undefined) return view.record(place);
+    return write.content && { revision: 0, content: write.content };
+  };
 }
 
 /** Returns a replacement for `view.indexed` that remembers the pages that it has read. */

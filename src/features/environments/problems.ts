@@ -20,8 +20,11 @@ import { type Target, type Snapshot, hasDefinition } from "./snapshot.ts";
 import { isDescribable, ReadLimitError, Sources, type SourceCache } from "./sources.ts";
 import { type Graph, traceChain } from "./graph.ts";
 import { describeWhatItControls, isGuardedInEnvironment } from "./shared/guarded-names.ts";
+import { withoutPeriod } from "../../contract/health/finding.ts";
 
 export const maxNamedProblems = 5;
+
+const keyObstacle = "A key that it needs is disabled or gone";
 
 export interface Problem {
   readonly message: string;
@@ -46,6 +49,8 @@ export interface Inspection {
   readonly run: Problems;
   /** The graph is absent if there is no such environment, or if it fails as a whole. */
   readonly graph?: Graph;
+  /** Says why the environment, or some value of it, cannot be evaluated. */
+  readonly obstacle?: string | undefined;
 }
 
 /**
@@ -92,7 +97,8 @@ export async function inspect(state: State, target: Target, purpose: Purpose): P
     // error breaks an environment with a definition. It does not break a plain list of folders,
     // because the client then falls back on reading the secrets one by one.
     const problems = wholeProblems(typeof target === "string" ? [error.message] : []);
-    return { read: problems, run: problems };
+    const obstacle = isUndecryptable(error) ? keyObstacle : withoutPeriod(error.message);
+    return { read: problems, run: problems, obstacle };
   }
 }
 
@@ -114,17 +120,19 @@ async function inspectSnapshot(
   const isDefined = hasDefinition(snapshot);
   const leased = purpose === "health" ? "skip" : "reject";
   const server = resolve(isDefined ? { outside: "reject", leased } : { outside: "skip" });
-  const client = resolve({ outside: "readable", leased: "skip" });
+  const client = resolve({ outside: "readable", leased: purpose === "health" ? "skip" : "keys" });
   const graph = { state, snapshot, links, variables: await server.variables() };
   client.evaluator.binding = server.evaluator.binding;
 
   const read = wholeProblems(describeMissingFolders(snapshot));
   const run = new Map(read);
+  let obstacle: string | undefined;
   for (const variable of graph.variables.values()) {
     const noteIn =
       (problems: Map<string, Problem>, key = variable.name) =>
       (error: unknown): void => {
         if (!isProblem(error) || error instanceof ReadLimitError) throw error;
+        if (isUndecryptable(error)) obstacle = keyObstacle;
         problems.set(
           key,
           describeProblem(graph, variable, purpose === "health" ? undefined : error),
@@ -147,7 +155,7 @@ async function inspectSnapshot(
       await requireResolved(client, variable).catch(noteIn(run, `value of ${variable.name}`));
     }
   }
-  return { read, run, graph };
+  return { read, run, graph, obstacle };
 }
 
 async function requireResolved(resolution: Resolution, variable: Variable): Promise<void> {
@@ -168,9 +176,11 @@ async function requireRunnable(resolution: Resolution, variable: Variable): Prom
 
 /** Returns whether the error is a defect of the environment, rather than a failure of the call. */
 export function isProblem(error: unknown): error is Error {
-  const isUndecryptable =
-    error instanceof RefusedError && error.refusal.code === "decryption_failed";
-  return isUndecryptable || error instanceof ResolveError;
+  return isUndecryptable(error) || error instanceof ResolveError;
+}
+
+function isUndecryptable(error: unknown): boolean {
+  return error instanceof RefusedError && error.refusal.code === "decryption_failed";
 }
 
 /**

@@ -67,6 +67,11 @@ export class ProtectedSources {
     return [...reached];
   }
 
+  /** Returns the folders of all protected environments, and of those about to be protected. */
+  listAll(): readonly string[] {
+    return [...new Set([...this.#definitionNames.map(folderOf), ...this.pendingSources.keys()])];
+  }
+
   #collectSources(view: QueryView): void {
     this.#seen.definitions = view.changes.definitions;
     this.#foldersBySource = new Map();

@@ -2,32 +2,41 @@
 // environment may still resolve, but a program that reads it would not get what it gets now:
 //
 // 1. The definition is deleted, or loses its tag.
-// 2. A variable is removed. A rename removes one too.
-// 3. A read needs a new source, which is not shared with the environment's readers.
-// 4. A read needs a new secret or encryption key, which a present reader may not use. For example,
-//    a share does not help a role that reads the environment through a policy.
-// 5. A value begins to refer to a secret that the definition does not list, so that later changes
+// 2. A variable is removed, or falls back on a value that it has overridden. A rename removes one.
+// 3. A present reader may not use a secret or key that a read would need. For example, a share does
+//    not help a role that reads the environment through a policy.
+// 4. A value begins to refer to a secret that the definition does not list, so that later changes
 //    of that secret would not be checked.
-import { type Target, ownFolder } from "./snapshot.ts";
+// 5. The loss would come with the next rotation, or in another region: see later-losses.ts.
+// 6. The environment cannot be evaluated, and the write is no repair: see repairs.ts.
+import { type Target, ownFolder, foldersNamedBy } from "./snapshot.ts";
 import type { Inspection, Problem } from "./problems.ts";
 import { Sources } from "./sources.ts";
 import { type Graph, findUndeclared, findVisible, traceChain } from "./graph.ts";
 import { PlannedBatch } from "./planned-batch.ts";
 import { ReaderSearch, compareNeeds, readerSearchMs } from "./lock-outs.ts";
-import type { Variable } from "./shared/variables.ts";
+import { type Variable, formatOrigin } from "./shared/variables.ts";
 import { callWith } from "../../core/services/operation-call.ts";
 import { isGuardedInEnvironment } from "./shared/guarded-names.ts";
 import { isShared, visibleUses } from "./needs.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { shareHolder, sharedFolderOf } from "../../base/share-holders.ts";
+import { findLaterLosses } from "./later-losses.ts";
+import { isRepair } from "./repairs.ts";
+import type { LockedOutReader } from "./shared/affected-environments.ts";
+import { knownCallers, type CallersAround } from "../../core/services/prediction/known-callers.ts";
 
 export interface ProtectionProblem extends Problem {
   /** The source is present if sharing it with the environment's readers would solve the problem. */
   readonly source?: string | undefined;
+  readonly isLockOut?: true;
+  /** The check could not tell whether the write does harm. */
+  readonly isUncertain?: true;
 }
 
 /** A time limit alone would let a harmful write pass whenever the machine is busy. */
 const minCallers = 1_000;
+const maxNamedReaders = 3;
 
 /** One instance serves all protected environments of a batch. */
 export class ProtectionRules {
@@ -35,14 +44,16 @@ export class ProtectionRules {
   isIncomplete = false;
   readonly #batch: PlannedBatch;
   readonly #readers: ReaderSearch;
+  readonly #visibleCallers: CallersAround;
 
   constructor(batch: PlannedBatch) {
     const { call } = batch.before;
     this.#batch = batch;
 
-    // Protection covers the readers that the caller may not see, so a problem never names a reader.
+    // Protection covers the readers that the caller may not see. A problem only counts those.
     const seeingAll = callWith(call, { deps: { ...call.deps, authorize: () => undefined } });
     this.#readers = new ReaderSearch(seeingAll);
+    this.#visibleCallers = knownCallers(call);
   }
 
   async findProblems(
@@ -51,7 +62,17 @@ export class ProtectionRules {
     after: Inspection,
   ): Promise<readonly ProtectionProblem[]> {
     if (!this.#batch.after.has(target)) return [problem("it would no longer be an environment")];
-    if (before.graph === undefined) this.isIncomplete = true;
+    const home = foldersNamedBy(target).join();
+    const later = findLaterLosses(this.#batch, home, before.graph, after.graph);
+    const problems = [...later, ...(await this.#compare(before, after))];
+    if (before.obstacle === undefined) return problems;
+    this.isIncomplete = true;
+    if (problems.length > 0 || isRepair(this.#batch, home)) return problems;
+    const message = `it cannot be checked now, so only a plain value, a restore or a move to a working key is accepted. ${before.obstacle}`;
+    return [{ ...problem(message), isUncertain: true }];
+  }
+
+  async #compare(before: Inspection, after: Inspection): Promise<readonly ProtectionProblem[]> {
     if (before.graph === undefined || after.graph === undefined) return [];
     const removed = findRemoved(before, before.graph, after.graph);
     // A reference that does not resolve is already reported, and sharing its target would not help.
@@ -69,46 +90,69 @@ export class ProtectionRules {
   async #findLockOuts(before: Graph, after: Graph): Promise<readonly ProtectionProblem[]> {
     const { call } = before.state;
     const home = ownFolder(after.snapshot).prefix;
-    const needs = compareNeeds(before, after, []);
-    const declared = [
-      ...after.snapshot.folders.map(({ prefix }) => prefix),
-      ...visibleUses(after.state.call, after.snapshot),
-    ];
-    const unshared = needs.newSources.filter((source) => !isShared(call, home, source));
-    const problems = unshared.map((source): ProtectionProblem => {
-      if (!declared.includes(source)) {
-        return problem("it would need a secret that is not shared with its readers");
-      }
-      const share = quotedCommand(
-        "access grant",
-        shareHolder(sharedFolderOf(home)),
-        "read",
-        source,
-      );
-      return {
-        ...problem(
-          `it would need ${source}, which is not shared with its readers (${share} shares it)`,
-        ),
-        source,
-      };
-    });
+    const { secrets, changesKeys } = this.#batch;
+    const isRetagged = (name: string): boolean => {
+      const planned = secrets.get(name);
+      return planned !== undefined && (changesKeys || planned.before?.tags !== planned.after?.tags);
+    };
+    const needs = compareNeeds(before, after, { isRetagged });
 
     // Each protected environment has its own time for this search.
     const untilMs = Math.min(this.#batch.untilMs, call.deps.clock.monotonicMs() + readerSearchMs);
-    const { lockOuts, isComplete } = await this.#readers.search(before, after, needs, {
-      untilMs,
-      minCallers,
-    });
+    const bound = { untilMs, minCallers };
+    const { lockOuts, isComplete } = await this.#readers.search(before, after, needs, bound);
     if (!isComplete) this.isIncomplete = true;
+
+    // If some callers were not tried, a source that is not shared may lock one of them out.
+    const unshared = needs.newSources.filter(
+      (source) =>
+        !isShared(call, home, source) &&
+        (!isComplete || lockOuts.some((each) => each.source === source && each.isLiftedByShare)),
+    );
+    const problems: ProtectionProblem[] = [];
+    for (const source of unshared) {
+      const lifted = lockOuts.filter((each) => each.source === source && each.isLiftedByShare);
+      problems.push(describeUnshared(after, source, await this.#nameReaders(home, lifted)));
+    }
     const remaining = lockOuts.filter(
       ({ source, isLiftedByShare }) => !isLiftedByShare || !unshared.includes(source),
     );
     const [first] = remaining;
-    if (first === undefined) return problems;
-    const count = new Set(remaining.map(({ principal }) => principal)).size;
-    const needed = first.secret ?? "a secret that it needs";
-    return [...problems, problem(`${count} of its readers could not read ${needed}`)];
+    if (first !== undefined) {
+      const readers = await this.#nameReaders(home, remaining);
+      const needed = first.secret ?? "a secret that it needs";
+      problems.push(problem(`${readers} could not read ${needed}`));
+    }
+    return problems.map((each) => ({ ...each, isLockOut: true }));
   }
+
+  /** Returns a subject such as "role/api and 2 more of its readers". */
+  async #nameReaders(home: string, lockOuts: readonly LockedOutReader[]): Promise<string> {
+    const all = new Set(lockOuts.map(({ principal }) => principal));
+    if (all.size === 0) return "some of its readers";
+    const visible = new Set((await this.#visibleCallers(home))?.callers.map(([name]) => name));
+    const named = [...all].filter((each) => visible.has(each)).slice(0, maxNamedReaders);
+    if (named.length === 0) return `${all.size} of its readers`;
+    const more = all.size - named.length;
+    return named.join(", ") + (more > 0 ? ` and ${more} more of its readers` : "");
+  }
+}
+
+function describeUnshared(after: Graph, source: string, readers: string): ProtectionProblem {
+  const { snapshot, state } = after;
+  const declared = [
+    ...snapshot.folders.map(({ prefix }) => prefix),
+    ...visibleUses(state.call, snapshot),
+  ];
+  if (!declared.includes(source)) {
+    return problem(
+      `it would need a secret that is not shared with its readers, which locks out ${readers}`,
+    );
+  }
+  const holder = shareHolder(sharedFolderOf(ownFolder(snapshot).prefix));
+  const share = quotedCommand("access grant", holder, "read", source);
+  const message = `it would need ${source}, which is not shared with its readers (${share} shares it), and so lock out ${readers}`;
+  return { ...problem(message), source };
 }
 
 function problem(message: string): Problem {
@@ -120,22 +164,40 @@ function findRemoved({ read, run }: Inspection, before: Graph, after: Graph): re
   // guarded name still counts, because a project file may allow it.
   const isBroken = (name: string): boolean =>
     read.has(name) && run.has(name) && !isGuardedInEnvironment(name);
-  return [...before.variables.values()]
-    .filter(({ name }) => !after.variables.has(name) && !isBroken(name))
-    .map((variable) => describeRemoval(before, variable));
+  const home = ownFolder(before.snapshot).prefix;
+  return [...before.variables.values()].flatMap((variable) => {
+    const successor = after.variables.get(variable.name);
+    if (isBroken(variable.name)) return [];
+    if (successor === undefined) return describeLoss(before, variable, "be removed");
+    return fallsBack(variable, successor, home)
+      ? describeLoss(before, variable, "fall back on a value that it now overrides")
+      : [];
+  });
 }
 
-function describeRemoval(before: Graph, { name, secret, key }: Variable): Problem {
+/**
+ * Deleting `shop/prod/DB_HOST` leaves the variable, if `shared/DB_HOST` exists, but production then
+ * connects to another database. The values are not compared, because the outcome would let a writer
+ * guess a value that they may not read.
+ */
+function fallsBack(before: Variable, after: Variable, home: string): boolean {
+  const isStillGiven = [after, ...after.covered].map(formatOrigin).includes(formatOrigin(before));
+  if (isStillGiven) return false;
+  const wasOverridden = before.covered.map(formatOrigin).includes(formatOrigin(after));
+  return wasOverridden || (before.prefix === home && after.prefix !== home);
+}
+
+function describeLoss(before: Graph, { name, secret, key }: Variable, loss: string): Problem {
   const { call, cache } = before.state;
   const record = findVisible(before.state, secret.name);
-  if (record === undefined) return problem("a variable that you may not see would be removed");
-  if (key === undefined) return problem(`${name} would be removed`);
+  if (record === undefined) return problem(`a variable that you may not see would ${loss}`);
+  if (key === undefined) return problem(`${name} would ${loss}`);
   // The name DB_PASSWORD reveals that the value of `db` has the key `password`.
   if (!new Sources(call, cache).mayRead(record)) {
-    return problem(`a variable of ${secret.name} would be removed`);
+    return problem(`a variable of ${secret.name} would ${loss}`);
   }
   return {
-    message: `${name} would be removed`,
+    message: `${name} would ${loss}`,
     quoted: [...traceChain(before, name).values()].slice(0, 1),
   };
 }

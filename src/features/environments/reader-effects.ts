@@ -37,7 +37,7 @@ export class ReaderEffects {
   async find(before: Outline, after: Outline): Promise<Findings> {
     const { clock } = this.#call.deps;
     const possible = findPossibleNeeds(before, after);
-    const needs = compareNeeds(before, after, possible);
+    const needs = compareNeeds(before, after, { possible });
     const untilMs = clock.monotonicMs() + this.#leftMs;
     const { lockOuts, isComplete } = await this.#readers.search(before, after, needs, { untilMs });
     this.#leftMs = untilMs - clock.monotonicMs();

@@ -46,9 +46,12 @@ import { WorkSlices } from "../../core/services/work-slices.ts";
 import { maySeeDefinition } from "./definitions.ts";
 import { givesVariables, ownFolder, takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
 import { ReadLimitError, Sources, findVersionId, type SourceCache } from "./sources.ts";
+import { leasedLoginKeys } from "../../contract/leases.ts";
 
 /** Overridden variables also count toward this limit. See docs/reference/limits.md. */
 const maxVariables = 10_000;
+
+const emptyLogin = JSON.stringify(Object.fromEntries(leasedLoginKeys.map((key) => [key, ""])));
 
 export interface Rules {
   /**
@@ -81,9 +84,10 @@ export interface Rules {
   readonly outside: "reject" | "skip" | "follow" | "readable";
   /**
    * Says how to treat a reference to a leased secret. The default is `skip` if `outside` is `skip`,
-   * and `reject` otherwise.
+   * and `reject` otherwise. With `keys`, the secret gives empty values under the keys that a leased
+   * login has, so that a mistyped key fails.
    */
-  readonly leased?: "reject" | "skip";
+  readonly leased?: "reject" | "skip" | "keys";
   readonly cache?: SourceCache;
   /**
    * The resolution adds a link to this map for each value that the evaluator requests. The key is
@@ -349,6 +353,7 @@ export class Resolution {
     if (versionId === undefined) throw missingError(chain, "it is deleted, or has no such version");
     if (!hasStoredValue(secret)) {
       if (leased === "skip") return { name };
+      if (leased === "keys") return { name, value: emptyLogin };
       throw new UnresolvedError(
         chain,
         `that secret is leased, so only ${quotedCommand("run")} and templates can use it`,

@@ -1,17 +1,31 @@
-// Checks and proposes each write that may affect an environment. The core passes every change of
-// secrets to this file, so no operation and no client can skip the check.
+// Checks and proposes each write that may affect an environment. The core passes every command to
+// this file, so no operation and no client can skip the check. The exceptions are listed in
+// contract/protection-exemptions.ts and in write-steps.ts.
 //
 // A check looks at applied state, so it is sound only if no other write to the same protected
 // environment is on its way through the log. For example, one write makes URL refer to an unused
 // secret, and another deletes that secret. Each is harmless alone. Three rules order such writes:
 //
 // 1. Writes that reach the same protected environment take turns. A turn ends when the write has
-//    been applied or rejected.
+//    been applied or rejected. Any secret may come to use a key, so a change of a key takes a turn
+//    in every protected environment.
 // 2. A write that gives the environment a new source first makes later writes to that source take
 //    turns too. It then flushes the log, which applies the earlier ones.
 // 3. If a proposal ends with an unknown outcome, it may still be applied. The next write to the
 //    environment therefore flushes the log before its check.
-import { isChecked, listSteps, planWrite, type Write } from "./write-steps.ts";
+import {
+  type Write,
+  areExempt,
+  asWrite,
+  isExemptOperation,
+  isSecretWrite,
+  planKeyWrites,
+  planPlacements,
+  planSteps,
+  type PlannedWrite,
+  footprintOf,
+  type Footprint,
+} from "./write-steps.ts";
 import type { Step } from "../../core/machine/change-secrets.ts";
 import type { Environments, PlannedSecret } from "../../core/services/extensions.ts";
 import { type OperationCall, propose, requireWaiting } from "../../core/services/operation-call.ts";
@@ -23,7 +37,7 @@ import type { Reply } from "../../core/machine/command.ts";
 import { type ServiceDeps, requireKeyring } from "../../core/services/deps.ts";
 import { WriteTurns } from "./write-turns.ts";
 import { activeRegion } from "../../core/services/regions/new-secrets.ts";
-import { checkPlannedWrite } from "./check-batch.ts";
+import { checkPlannedWrite, checkExemptWrite } from "./check-batch.ts";
 import { concernsDefinition } from "../../contract/environment-definition.ts";
 import { folderOf } from "../../contract/references.ts";
 import { planUntilApplied } from "../../core/services/change-records.ts";
@@ -44,10 +58,15 @@ function getGuard({ group }: ServiceDeps): WriteGuard {
   return guard;
 }
 
-export const guardWrite: Environments["guardWrite"] = ({ deps, caller }, write) => {
+/** With `rejectBreaks`, a change of a key checks this many secrets besides the protected ones. */
+const maxUnprotectedDependents = 1_000;
+
+export const guardWrite: Environments["guardWrite"] = ({ deps, caller }, command) => {
+  const write = asWrite(deps, command);
+  if (write === undefined) return undefined;
   const guard = getGuard(deps);
-  const mayDefine = write.kind !== "change_secrets" && concernsDefinition(write.name);
-  if (!mayDefine && !guard.mustCheck(deps, listSteps(write))) return undefined;
+  const mayDefine = "arn" in write && concernsDefinition(write.name);
+  if (!mayDefine && guard.chooseCheck(deps, footprintOf(write)) === "none") return undefined;
   const call = {
     deps,
     caller,
@@ -65,15 +84,19 @@ export const guardWrite: Environments["guardWrite"] = ({ deps, caller }, write) 
 };
 
 /** Throws what the batch would throw if it were applied now. */
-export async function guardDryRun(call: OperationCall, planned: Planned): Promise<void> {
+export async function guardDryRun(call: OperationCall, secrets: Planned): Promise<void> {
   const guard = getGuard(call.deps);
-  const steps = [...planned.values()].flatMap((each) => each.steps);
-  if (!guard.mustCheck(call.deps, steps)) return;
+  const steps = [...secrets.values()].flatMap((each) => each.steps);
+  const footprint = { names: [...secrets.keys()], steps };
+  const check = guard.chooseCheck(call.deps, footprint);
+  if (check === "none") return;
   const checking = guard
-    .findReached(call, steps)
-    .then((folders) => checkPlannedWrite(call, planned, folders));
+    .findReached(call, footprint)
+    .then((folders) => checks[check](call, { secrets }, folders));
   await checking.catch(rethrowUnlessRebuilding);
 }
+
+const checks = { outcome: checkPlannedWrite, lockOuts: checkExemptWrite };
 
 class WriteGuard {
   readonly #sources = new ProtectedSources();
@@ -81,17 +104,25 @@ class WriteGuard {
   /** Holds the environments whose last write had an unknown outcome. */
   readonly #inDoubt = new Set<string>();
 
-  mustCheck({ group: { view }, writeOptions }: ServiceDeps, steps: readonly Step[]): boolean {
-    const mayMatter =
-      writeOptions?.rejectBreaks === true ||
-      !this.#sources.isLoaded(view) ||
-      this.#lookUp(view, steps).length > 0;
-    return mayMatter && steps.some((step) => isChecked(view, step));
+  /** An exempt write is checked only for lock-outs, and only if its request asks for that. */
+  chooseCheck(deps: ServiceDeps, footprint: Footprint): keyof typeof checks | "none" {
+    const { view } = deps.group;
+    const rejectsBreaks = deps.writeOptions?.rejectBreaks === true;
+    const mayReach = !this.#sources.isLoaded(view) || this.#lookUp(view, footprint).length > 0;
+    if (!mayReach && !rejectsBreaks) return "none";
+    const { steps, changesKeys } = footprint;
+    // The operation that turns protection on is exempt, but must take its turn.
+    const isExempt = isExemptOperation(deps)
+      ? !steps.some(({ kind }) => kind === "accept_definition")
+      : areExempt(view, steps);
+    if (!isExempt) return "outcome";
+    const mayRetag = changesKeys ?? steps.some(isTagging);
+    return mayReach && rejectsBreaks && mayRetag ? "lockOuts" : "none";
   }
 
-  async findReached(call: OperationCall, steps: readonly Step[]): Promise<readonly string[]> {
+  async findReached(call: OperationCall, footprint: Footprint): Promise<readonly string[]> {
     await this.#load(call);
-    return this.#lookUp(call.deps.group.view, steps);
+    return this.#lookUp(call.deps.group.view, footprint);
   }
 
   async #load(call: OperationCall): Promise<void> {
@@ -102,12 +133,10 @@ class WriteGuard {
     }
   }
 
-  /** Returns the protected environments that the steps reach, or whose protection they turn on. */
-  #lookUp(view: QueryView, steps: readonly Step[]): readonly string[] {
-    const reached = this.#sources.findReached(
-      view,
-      steps.map(({ name }) => name),
-    );
+  /** Returns the protected environments that the write may reach, or is about to protect. */
+  #lookUp(view: QueryView, { names, steps, changesKeys }: Footprint): readonly string[] {
+    if (changesKeys) return this.#sources.listAll();
+    const reached = this.#sources.findReached(view, names);
     const protecting = steps
       .filter((step) => step.kind === "accept_definition" && step.definition.isProtected)
       .map(({ name }) => folderOf(name));
@@ -115,12 +144,21 @@ class WriteGuard {
   }
 
   async propose(call: OperationCall, write: Write): Promise<Reply> {
-    const steps = listSteps(write);
-    if (!this.mustCheck(call.deps, steps)) return commit(call, write);
-    const requireSameLeader = watchLeadership(call, steps);
+    const footprint = footprintOf(write);
+    const check = this.chooseCheck(call.deps, footprint);
+    if (check === "none") return commit(call, write);
+    const requireSameLeader = watchLeadership(call, footprint.steps);
     try {
+      if (check === "lockOuts") {
+        // This may be a revocation, so it waits for no other write.
+        await this.#load(call);
+        const planned = await this.#plan(call, write);
+        await checkExemptWrite(call, planned, this.#findReachedBy(call, planned));
+        requireSameLeader();
+        return await commit(call, write);
+      }
       for (;;) {
-        const folders = await this.findReached(call, steps);
+        const folders = await this.findReached(call, footprint);
         const reply = await this.#turns.run(folders, () =>
           this.#takeTurn(call, write, folders, requireSameLeader),
         );
@@ -132,6 +170,22 @@ class WriteGuard {
       requireSameLeader();
       return commit(call, write, { isProtectionUnchecked: true });
     }
+  }
+
+  async #plan(call: OperationCall, write: Write): Promise<PlannedWrite> {
+    const { group, writeOptions } = call.deps;
+    if (isSecretWrite(write)) return { secrets: planSteps(group, write) };
+    if (write.kind === "place_secrets") return { secrets: planPlacements(group.view, write) };
+    let room = writeOptions?.rejectBreaks === true ? maxUnprotectedDependents : 0;
+    return planKeyWrites(call, write, (name) => {
+      if (this.#sources.findReached(group.view, [name]).length > 0) return true;
+      room -= 1;
+      return room >= 0;
+    });
+  }
+
+  #findReachedBy({ deps }: OperationCall, { secrets }: PlannedWrite): readonly string[] {
+    return this.#sources.findReached(deps.group.view, [...secrets.keys()]);
   }
 
   /** Returns undefined if the write has come to reach another environment, and must queue again. */
@@ -146,16 +200,19 @@ class WriteGuard {
       requireWaiting(call);
       if (folders.some((each) => this.#inDoubt.has(each))) await flushLog(call);
       for (const each of folders) this.#inDoubt.delete(each);
-      let planned = planWrite(group, write);
+      let planned = await this.#plan(call, write);
       while (this.#registerPendingSources(group.view, planned, folders)) {
         await flushLog(call);
-        planned = planWrite(group, write);
+        planned = await this.#plan(call, write);
       }
-      const protection = await checkPlannedWrite(call, planned, folders);
+      const checked = planned.keyWrites ? this.#findReachedBy(call, planned) : folders;
+      const protection = isExemptOperation(call.deps)
+        ? undefined
+        : await checkPlannedWrite(call, planned, checked);
 
       await this.#load(call);
       // Nothing may be awaited between these last tests and the proposal.
-      const reached = this.#lookUp(group.view, listSteps(write));
+      const reached = this.#lookUp(group.view, footprintOf(write));
       if (!this.#sources.isLoaded(group.view) || reached.some((each) => !folders.includes(each))) {
         return undefined;
       }
@@ -174,16 +231,24 @@ class WriteGuard {
   /**
    * Makes later writes to the environments' new sources take turns. Returns whether there are any.
    */
-  #registerPendingSources(view: QueryView, planned: Planned, folders: readonly string[]): boolean {
-    if (![...planned.keys()].some(concernsDefinition)) return false;
+  #registerPendingSources(
+    view: QueryView,
+    { secrets, keyWrites }: PlannedWrite,
+    folders: readonly string[],
+  ): boolean {
+    if (keyWrites || ![...secrets.keys()].some(concernsDefinition)) return false;
     let hasNew = false;
     for (const folder of folders) {
-      const sources = listSources(plannedView(view, planned), folder);
+      const sources = listSources(plannedView(view, secrets), folder);
       hasNew ||= sources.some((each) => !this.#sources.findReached(view, [each]).includes(folder));
       this.#sources.pendingSources.set(folder, new Set(sources));
     }
     return hasNew;
   }
+}
+
+function isTagging({ kind }: Step): boolean {
+  return kind === "tag_resource" || kind === "untag_resource";
 }
 
 /**

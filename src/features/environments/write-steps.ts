@@ -13,11 +13,79 @@ import type { StateView } from "../../core/machine/state-view.ts";
 import { definedFolder, definitionTag } from "../../contract/environment-definition.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 import { tryStep } from "../../core/services/secrets/batch-steps.ts";
+import type { ChangeRecords, RecordWrite } from "../../core/machine/change-records.ts";
+import type { PlaceSecrets } from "../../core/machine/place-secrets.ts";
+import type { Command } from "../../core/machine/command.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import { copyRegions } from "../../core/secrets/placement.ts";
+import { exemptOperations } from "../../contract/protection-exemptions.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
+import { WorkSlices } from "../../core/services/work-slices.ts";
+import { findDependents, type DependentSecret } from "../../core/services/keys/key-dependents.ts";
 
-export type Write = SecretCommand | ChangeSecrets;
+export type SecretWrite = SecretCommand | ChangeSecrets;
+export type Write = SecretWrite | ChangeRecords | PlaceSecrets;
 
-export function listSteps(write: Write): readonly Step[] {
-  return write.kind === "change_secrets" ? write.secrets.flatMap(({ steps }) => steps) : [write];
+export interface PlannedWrite {
+  readonly secrets: ReadonlyMap<string, PlannedSecret>;
+  /** If a write changes keys or aliases, `secrets` has the unchanged secrets that use them. */
+  readonly keyWrites?: readonly RecordWrite[];
+}
+
+/**
+ * Returns the command if it changes anything that a read of an environment uses. Replication and
+ * the key job write placements and keys too, but only on behalf of a decision that was checked
+ * when some operation made it.
+ */
+export function asWrite({ group, operation }: ServiceDeps, command: Command): Write | undefined {
+  if ("arn" in command || command.kind === "change_secrets") return command;
+  if (operation === undefined) return undefined;
+  if (command.kind === "change_records") return command.writes.some(isOfKey) ? command : undefined;
+  if (command.kind !== "place_secrets") return undefined;
+  const planned = planPlacements(group.view, command);
+  return [...planned.values()].some((each) => listLostReplicas(each).length > 0)
+    ? command
+    : undefined;
+}
+
+function isOfKey({ table }: RecordWrite): boolean {
+  return table === recordTables.key.name || table === recordTables.keyAlias.name;
+}
+
+export function isSecretWrite(write: Write): write is SecretWrite {
+  return write.kind !== "change_records" && write.kind !== "place_secrets";
+}
+
+/** Says what a write touches, which decides the environments that it may reach. */
+export interface Footprint {
+  readonly names: readonly string[];
+  readonly steps: readonly Step[];
+  readonly changesKeys?: true;
+}
+
+export function footprintOf(write: Write): Footprint {
+  if ("arn" in write) return { names: [write.name], steps: [write] };
+  if (write.kind === "change_records") return { names: [], steps: [], changesKeys: true };
+  const steps = write.kind === "change_secrets" ? write.secrets.flatMap((each) => each.steps) : [];
+  return { names: write.secrets.map(({ name }) => name), steps };
+}
+
+/** Returns the regions in which a secret would no longer have a replica. */
+export function listLostReplicas({ before, after }: PlannedSecret): readonly string[] {
+  if (before === undefined || after === undefined) return [];
+  const kept = copyRegions(after).map(({ region }) => region);
+  return copyRegions(before).flatMap(({ region }) => (kept.includes(region) ? [] : region));
+}
+
+export function isExemptOperation({ operation }: ServiceDeps): boolean {
+  return operation !== undefined && exemptOperations.has(operation);
+}
+
+/** Returns whether protection never rejects these steps, whichever operation makes them. */
+export function areExempt(view: StateView, steps: readonly Step[]): boolean {
+  return steps.length > 0 && !steps.some((step) => isChecked(view, step));
 }
 
 /**
@@ -26,9 +94,14 @@ export function listSteps(write: Write): readonly Step[] {
  */
 export function isChecked(view: StateView, step: Step): boolean {
   switch (step.kind) {
+    case "change_rotation": {
+      // Only the choice of a rotation is checked.
+      const before = view.secret(step.name)?.rotation;
+      const isKept = before?.isEnabled === true && before.functionArn === step.rotation.functionArn;
+      return step.rotation.isEnabled && !isKept;
+    }
     case "put_resource_policy":
     case "delete_resource_policy":
-    case "change_rotation":
     case "backdate_secret":
       return false;
     case "tag_resource":
@@ -63,7 +136,10 @@ function isBeingRotated(secret: SecretRecord | undefined, versionId: string | un
  * this function throws that error. For a batch it throws `records_changed`, so that the batch is
  * planned again, which names the secret and the reason.
  */
-export function planWrite(group: RaftGroup, write: Write): ReadonlyMap<string, PlannedSecret> {
+export function planSteps(
+  group: RaftGroup,
+  write: SecretWrite,
+): ReadonlyMap<string, PlannedSecret> {
   const isBatch = write.kind === "change_secrets";
   if (isBatch && !write.secrets.every((each) => isAsExpected(group.view.secret(each.name), each))) {
     throw refuseCall("records_changed", {});
@@ -84,4 +160,45 @@ export function planWrite(group: RaftGroup, write: Write): ReadonlyMap<string, P
     planned.set(name, { before, after, steps });
   }
   return planned;
+}
+
+export function planPlacements(
+  view: StateView,
+  { secrets }: PlaceSecrets,
+): ReadonlyMap<string, PlannedSecret> {
+  const planned = new Map<string, PlannedSecret>();
+  for (const { name, change } of secrets) {
+    if (change.kind !== "placed") continue;
+    const before = view.secret(name);
+    if (before === undefined) continue;
+    planned.set(name, { before, after: { ...before, placement: change.placement }, steps: [] });
+  }
+  return planned;
+}
+
+/** Finds the secrets that use the keys which a command changes, and that `isWanted` selects. */
+export async function planKeyWrites(
+  { deps, caller }: OperationCall,
+  { writes }: ChangeRecords,
+  isWanted: (name: string) => boolean,
+): Promise<PlannedWrite> {
+  const { view } = deps.group;
+  const search = {
+    slices: new WorkSlices(deps.clock, caller.deadlineMs),
+    most: Infinity,
+    isWanted: ({ name, isDeleted }: DependentSecret) => !isDeleted && isWanted(name),
+  };
+  const secrets = new Map<string, PlannedSecret>();
+  // A change of an alias also writes the keys that lose or gain it.
+  for (const { table, id, content } of writes) {
+    if (table !== recordTables.key.name || content === undefined) continue;
+    const key = recordTables.key.decode(content);
+    const aliasesNow = readRecord(view, recordTables.key, id)?.aliases ?? [];
+    const aliases = [...new Set([...aliasesNow, ...key.aliases])];
+    for (const { name } of (await findDependents(deps, { ...key, aliases }, search)).secrets) {
+      const secret = view.secret(name);
+      secrets.set(name, { before: secret, after: secret, steps: [] });
+    }
+  }
+  return { secrets, keyWrites: writes.filter(isOfKey) };
 }

@@ -26,8 +26,10 @@ export type Candidate = readonly [string, (paths: AccessPaths) => Promise<readon
 export interface WantedCall {
   readonly operation: CallName;
   readonly request: object;
-  /** Set if the call reads an environment. */
-  readonly environment?: (Needs & { readonly name: string }) | undefined;
+  /** Set if the call reads an environment. With `findsReaders`, any way to read it counts. */
+  readonly environment?:
+    | (Needs & { readonly name: string; readonly findsReaders: boolean })
+    | undefined;
   /** Another call that gives the same access, if the caller also meets `condition`. */
   readonly detour?: (WantedCall & { readonly condition: string }) | undefined;
 }
@@ -123,6 +125,7 @@ export class AccessPaths {
     const steps: Step[] = [];
     const isAllowed = async (favours: "caller" | "policy"): Promise<boolean> => {
       const call = predicting(deps, principal, favours, (step) => steps.push(step));
+      if (environment?.findsReaders) return isMet(call, environment.toBeReader(call));
       return (
         isMet(call, await requirementsOf(call, operation, request)) &&
         isMet(call, environment?.permissions(call) ?? [])

@@ -133,11 +133,15 @@ async function questionOf(
   const name = folder ?? secret.name;
   const named = secretOperation(query.action);
   const { action } = operations[named];
-  // GetEnvironment needs no Allow on the environment's ARN, so it finds every reader.
-  const operation = folder !== undefined && query.action === undefined ? "GetEnvironment" : named;
+  const findsReaders = folder !== undefined && query.action === undefined;
+  const operation = findsReaders ? "GetEnvironment" : named;
   const { request } = simulatedRequest(call.deps, operation, { action, resource: name });
   const needs = await environmentNeeds(call, operation, request);
-  const wanted: WantedCall = { operation, request, environment: needs && { ...needs, name } };
+  const wanted: WantedCall = {
+    operation,
+    request,
+    environment: needs && { ...needs, name, findsReaders },
+  };
   return { name, arn: secret.arn, secret, action, wanted };
 }
 

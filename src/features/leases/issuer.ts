@@ -3,7 +3,7 @@
 import { textOf, utf8 } from "../../base/bytes.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { LeaseVersion } from "../../contract/leases.ts";
+import type { LeaseVersion, leasedLoginKeys } from "../../contract/leases.ts";
 import type { Lease } from "../../generated/record-types.ts";
 import { evenPassword, misconfigured, RotationError } from "../rotation/api.ts";
 import type { LeasedUser } from "./engines/leased-users.ts";
@@ -181,7 +181,7 @@ export class Issuer {
   ): Lease {
     const { entropy, keys } = this.#store.deps.services;
     const username = unusedName(records, () => stemOf(id) + newNonce(entropy, holder));
-    const value = {
+    const value: Record<(typeof leasedLoginKeys)[number], unknown> = {
       engine: members["engine"],
       host: login.host,
       port: login.port,

@@ -154,7 +154,7 @@ export class Dispatcher {
     };
     const writeOptions = writeOptionsIn(request);
     const run = (group: RaftGroup): Promise<ResponseOf<Name>> => {
-      const deps = { ...this.#deps, group: new IndexNotingGroup(group, noted) };
+      const deps = { ...this.#deps, group: new IndexNotingGroup(group, noted), operation };
       return perform(
         new CallInHand(writeOptions ? { ...deps, writeOptions } : deps, caller, request),
         { name: operation, table, handler: counted },

@@ -1,0 +1,85 @@
+// Finds the harm of a write that no read in this region would show yet:
+//
+// - A secret's key or alias is gone, so that its next value cannot be written.
+// - The next rotation would replace a whole JSON value, and with it the keys that variables need.
+// - A secret loses its replica in a region that serves the environment too.
+import { definitionName } from "../../contract/environment-definition.ts";
+import { jsonFields } from "../../base/json-object.ts";
+import { mayDo } from "../../core/keys/key-states.ts";
+import { isHolder } from "../../core/secrets/placement.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { chosenKey } from "../../core/services/keys/key-use.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { findVisible, type Graph } from "./graph.ts";
+import type { PlannedBatch, State } from "./planned-batch.ts";
+import type { Problem } from "./problems.ts";
+import { isPinned } from "./shared/binding.ts";
+import { Sources } from "./sources.ts";
+import { listLostReplicas } from "./write-steps.ts";
+
+/** A graph is undefined if the environment cannot be evaluated in that state. */
+export function findLaterLosses(
+  batch: PlannedBatch,
+  home: string,
+  before: Graph | undefined,
+  after: Graph | undefined,
+): readonly Problem[] {
+  const shown = (name: string): string =>
+    findVisible(batch.before, name) ? name : "a secret that you may not see";
+  const definition = batch.before.call.deps.group.view.secret(definitionName(home));
+  const needed = before && listNeededSecrets(before);
+  const messages: string[] = [];
+  for (const [name, planned] of batch.findReaching(home)) {
+    if (needed?.has(name) === false) continue;
+    if (hasWorkingKey(batch.before, planned.before) && !hasWorkingKey(batch.after, planned.after)) {
+      messages.push(`${shown(name)} would lose its key`);
+    }
+    for (const region of listLostReplicas(planned)) {
+      if (definition === undefined || !isHolder(definition, region)) continue;
+      messages.push(`${region} serves it too, and would lose the replica of ${shown(name)}`);
+    }
+  }
+  const doomedAlready = new Set(before && listDoomedKeys(before).keys());
+  for (const [id, name] of before && after ? listDoomedKeys(after) : []) {
+    if (doomedAlready.has(id)) continue;
+    messages.push(
+      `the next rotation of ${shown(name)} would replace its whole JSON value, because that has no key "password"`,
+    );
+  }
+  return [...new Set(messages)].map((message) => ({ message, quoted: [] }));
+}
+
+function listNeededSecrets({ links, snapshot }: Graph): ReadonlySet<string> {
+  const definitions = snapshot.folders.flatMap(({ definedBy }) => definedBy?.name ?? []);
+  return new Set([...definitions, ...Array.from(links.values(), ({ name }) => name)]);
+}
+
+/** Returns whether the secret's next value could be encrypted. */
+export function hasWorkingKey({ call }: State, secret: SecretRecord | undefined): boolean {
+  if (!secret?.kmsKeyId) return true;
+  const key = chosenKey(call, secret.kmsKeyId);
+  return key !== undefined && mayDo(key, "use");
+}
+
+/** Maps each link to a JSON key that the next rotation would remove to the name of its secret. */
+function listDoomedKeys({ links, state }: Graph): ReadonlyMap<string, string> {
+  const { call, cache } = state;
+  const doomed = new Map<string, string>();
+  for (const [id, { name, reference, versionId, isOpen }] of links) {
+    if (reference.key === undefined || isPinned(reference) || !isOpen) continue;
+    const secret = call.deps.group.view.secret(name);
+    if (secret === undefined || versionId === undefined || !isRandomized(state, secret)) continue;
+    const { value } = new Sources(call, cache).open(secret, versionId);
+    if (typeof value === "string" && !jsonFields(value)?.has("password")) doomed.set(id, name);
+  }
+  return doomed;
+}
+
+/** Returns whether the built-in function `random-value` rotates the secret, under any name. */
+function isRandomized({ call }: State, { rotation }: SecretRecord): boolean {
+  const [, name] = /:function:([^:]+)/.exec(rotation?.isEnabled ? rotation.functionArn : "") ?? [];
+  if (name === undefined) return false;
+  const registered = readRecord(call.deps.group.view, recordTables.rotationFunction, name);
+  return (registered ? registered.builtin : name) === "random-value";
+}
