@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { CommandBench, policy } from "./command-bench.ts";
+import { checksOf } from "./requested-checks.ts";
 
 const metadata = { keyId: "k", aliases: ["alias/a"], keyState: "Enabled", versions: [], tags: [] };
 
@@ -52,7 +53,7 @@ describe("holdfast key", () => {
 
       assert.equal(run.exitCode, 0, run.stderr);
       const [, given] = bench.requests.find(([name]) => name === operation) ?? assert.fail();
-      assert.deepEqual({ ...given }, request);
+      assert.deepEqual({ ...given }, { ...request, ...checksOf(operation) });
     });
   }
 

@@ -2,7 +2,7 @@
 import { isGuardedMethod } from "../../src/features/environments/shared/guarded-writes.ts";
 
 export function checksOf(operation: string): object {
-  if (operation === "RotateSecret") return { requireRelinked: true };
   const method = operation.replace(/^./, (first) => first.toLowerCase());
-  return isGuardedMethod(method) ? { rejectBreaks: true, overrideProtection: false } : {};
+  const checks = isGuardedMethod(method) ? { rejectBreaks: true, overrideProtection: false } : {};
+  return operation === "RotateSecret" ? { ...checks, requireRelinked: true } : checks;
 }

@@ -6,7 +6,7 @@
 import { definitionName } from "../../contract/environment-definition.ts";
 import { jsonFields } from "../../base/json-object.ts";
 import { mayDo } from "../../core/keys/key-states.ts";
-import { isHolder } from "../../core/secrets/placement.ts";
+import { copyRegions, homeRegionOf } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { chosenKey } from "../../core/services/keys/key-use.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
@@ -36,7 +36,7 @@ export function findLaterLosses(
       messages.push(`${shown(name)} would lose its key`);
     }
     for (const region of listLostReplicas(planned)) {
-      if (definition === undefined || !isHolder(definition, region)) continue;
+      if (definition === undefined || !listHolders(definition).includes(region)) continue;
       messages.push(`${region} serves it too, and would lose the replica of ${shown(name)}`);
     }
   }
@@ -48,6 +48,11 @@ export function findLaterLosses(
     );
   }
   return [...new Set(messages)].map((message) => ({ message, quoted: [] }));
+}
+
+/** A replica that is being removed does not count. */
+function listHolders(secret: SecretRecord): readonly string[] {
+  return [homeRegionOf(secret), ...copyRegions(secret).map(({ region }) => region)];
 }
 
 function listNeededSecrets({ links, snapshot }: Graph): ReadonlySet<string> {

@@ -5,10 +5,12 @@ import { operations, type OperationName } from "../../../src/contract/operations
 import { exemptOperations } from "../../../src/contract/protection-exemptions.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
-import { addUser } from "../../core/services/access/known-user.ts";
+import { addUser, callOn } from "../../core/services/access/known-user.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { allow, deny } from "../replication/protected-fleet.ts";
 import { define, definitionTags, denyOn, openShop, put, times, type Shop } from "./shop.ts";
+import { requireKeyring } from "../../../src/core/services/deps.ts";
+import { checkPlannedWrite } from "../../../src/features/environments/check-batch.ts";
 
 let shop: Shop;
 
@@ -127,7 +129,12 @@ describe("the outcome of a write to a protected environment", () => {
 
     it("is a lock-out if only a secret's next value would be under such a key", async () => {
       // This writer cannot move the present value, and may not see who reads.
-      const writer = await addReader("writer", allow("secretsmanager:*"));
+      const writer = await addReader(
+        "writer",
+        allow("secretsmanager:*"),
+        allow("kms:GenerateDataKey"),
+        allow("kms:Decrypt"),
+      );
       const request = { secretId: "dev/KEY", kmsKeyId: otherKey, clientRequestToken: randomUUID() };
       await assertStopped(
         shop.call("UpdateSecret", request, writer),
@@ -255,17 +262,19 @@ describe("the outcome of a write to a protected environment", () => {
   });
 
   it("is not checked beyond 1,000 protected environments, and then needs the override", async () => {
-    const definition = shop.group.view.secret("dev/.environment") ?? assert.fail();
-    const names = times(1_000, (at) => `app${at}/.environment`);
-    shop.group.view.absorb(
-      names.map((name, at) => ({
-        row: "secret",
-        name,
-        record: { ...definition, name, order: 1_000 + at },
-      })),
-    );
-    await assertStopped(shop.store(put("shared/HOST")), /reaches 1001 protected environments/);
-    await force(put("shared/HOST"));
+    const call = { ...callOn(shop), keyring: requireKeyring(shop.parts.keys) };
+    const overriding = {
+      ...call,
+      deps: { ...call.deps, writeOptions: { overrideProtection: true } },
+    };
+    const write = { secrets: new Map() };
+    const folders = times(1_001, (at) => `app${at}/`);
+
+    await assertStopped(checkPlannedWrite(call, write, folders), /reaches 1001 protected/);
+    assert.deepEqual(await checkPlannedWrite(overriding, write, folders), {
+      isProtectionUnchecked: true,
+    });
+    await checkPlannedWrite(call, write, folders.slice(1));
   });
 });
 

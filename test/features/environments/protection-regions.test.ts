@@ -13,7 +13,7 @@ import type { RegionWire } from "../../../src/features/replication/region-wire.t
 import { assertRefused } from "../../core/services/service-node.ts";
 import { isTooNewFor } from "../../../src/features/replication/definition-level.ts";
 import { regionCheck } from "../../../src/features/replication/region-support.ts";
-import { duringListing } from "./shop.ts";
+import { duringListing, definitionTags } from "./shop.ts";
 
 const request = { name: "app/", isProtected: true };
 const deletion = { secretId: "app/KEY" };
@@ -133,5 +133,46 @@ describe("the protection of a replicated environment", () => {
     );
     await regions.america.call("AdoptOrphan", { id, overrideProtection: true });
     assert.equal(await regions.europe.value("app/db"), "{}");
+  });
+});
+
+describe("an explicit replica in a protected environment", () => {
+  let regions: ProtectedFleet;
+  const addReplicaRegions = [{ region: to }];
+  const unreplicate = (secretId: string, overrideProtection = false) =>
+    regions.america.call("RemoveRegionsFromReplication", {
+      secretId,
+      removeReplicaRegions: [to],
+      overrideProtection,
+    });
+
+  beforeEach(async () => {
+    regions = await ProtectedFleet.open("separate");
+    await regions.create("app/KEY", { addReplicaRegions });
+    await regions.create("app/ALONE", { addReplicaRegions });
+    await regions.create("unused", { addReplicaRegions });
+    const secretString = '{"uses":["unused"]}';
+    await regions.create("app/.environment", {
+      secretString,
+      tags: definitionTags,
+      addReplicaRegions,
+    });
+    await regions.america.call("SetEnvironmentProtection", request);
+  });
+
+  it("stays while the definition has a replica in that region", async () => {
+    for (const name of ["app/KEY", "app/.environment"]) {
+      await assert.rejects(
+        unreplicate(name),
+        /eu-west-1 serves it too, and would lose the replica/,
+      );
+    }
+    await unreplicate("app/ALONE", true);
+  });
+
+  it("may go if no read there needs it", async () => {
+    await unreplicate("unused");
+    await unreplicate("app/.environment", true);
+    await unreplicate("app/KEY");
   });
 });

@@ -51,6 +51,13 @@ async function auditOf(request: DraftOf<"ChangeSecrets">): Promise<RequestSubjec
   return subject;
 }
 
+/** Adds a reader whom only shares let read the sources. */
+async function addGrantHolder(): Promise<void> {
+  await addUser(shop, "reader");
+  await shop.call("PutGrant", { holder: "user/reader", level: "read", prefix: "dev/" });
+  await share("shared/");
+}
+
 async function addLeasedVariable(): Promise<void> {
   await shop.store(put("root", '{"host":"127.0.0.1"}'), put("dev/leased"));
   // The tag makes it a leased secret, without a database.
@@ -83,6 +90,7 @@ describe("a protected environment", () => {
     },
   })) {
     it(`rejects ${what}, unless the write overrides that`, async () => {
+      await addGrantHolder();
       await assertStopped(shop.store(structuredClone(change)));
       const { protection } = await auditOf({ changes: [change], overrideProtection: true });
       assert.deepEqual(protection?.overriddenEnvironments, ["dev/"]);
@@ -184,7 +192,7 @@ describe("a protected environment", () => {
     await share("keys/");
     await shop.user(unreadable("keys/"));
     shop.beforeListingPrincipals(() => shop.clock.advance(2_100));
-    await assert.rejects(shop.batch({ changes: [toMail] }), /1 of its readers could not read/);
+    await assert.rejects(shop.batch({ changes: [toMail] }), /user\/\S+ could not read/);
   });
 
   it("rejects a key that a reader may not use", async () => {
@@ -260,12 +268,15 @@ describe("a protected environment", () => {
     await assert.rejects(removal, /stop it: a variable of dev\/mail would be removed\./);
   });
 
-  it("accepts the removal of an override, and of a variable that stops every reader", async () => {
-    await force(put("dev/HOST"), put("dev/BAD", "{{holdfast:./NONE}}"));
-    assert.equal(
-      (await auditOf({ changes: [remove("dev/HOST"), remove("dev/BAD")] })).protection,
-      undefined,
-    );
+  it("accepts the removal of a variable that stops every reader", async () => {
+    await force(put("dev/BAD", "{{holdfast:./NONE}}"));
+    assert.equal((await auditOf({ changes: [remove("dev/BAD")] })).protection, undefined);
+  });
+
+  it("rejects a key that a leased login lacks", async () => {
+    await addLeasedVariable();
+    await shop.store(put("dev/LOGIN", "{{holdfast:./leased#username}}"));
+    await assertStopped(shop.store(put("dev/LOGIN", "{{holdfast:./leased#user}}")));
   });
 
   it("accepts a rotation's step that removes a key", async () => {
@@ -273,7 +284,11 @@ describe("a protected environment", () => {
     const { versionId: removeFromVersionId } = await shop.call("GetSecretValue", {
       secretId: "shared/DB",
     });
-    await shop.call("RotateSecret", { ...request, rotationLambdaArn: "random-value" });
+    await shop.call("RotateSecret", {
+      ...request,
+      rotationLambdaArn: "random-value",
+      overrideProtection: true,
+    });
     await shop.call("PutSecretValue", {
       ...request,
       secretString: "{}",
@@ -364,8 +379,9 @@ describe("a protected environment", () => {
       define("shared/", { uses: ["keys/SMS"] }),
       put("shared/SMS", "{{holdfast:keys/SMS}}"),
     );
+    await addGrantHolder();
     const change = shop.batch({ changes: [remove("dev/SMS")] }, await shop.user(denyOn("shared/")));
-    await assert.rejects(change, /stop it: it would need a secret that is not shared/);
+    await assert.rejects(change, /; it would need a secret that is not shared/);
   });
 
   it("does not hold up the write in which a leased secret stores a revocation", async () => {

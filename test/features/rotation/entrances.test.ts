@@ -60,7 +60,7 @@ const callers: Partial<Record<PublicOperationName, Record<string, Caller>>> = {
 function filesThatCall(operation: string): string[] {
   const method = operation.charAt(0).toLowerCase() + operation.slice(1);
   const call = new RegExp(
-    `\\.${method}\\(|(?:call|useChange)\\((?:\\w+, )?"${operation}"|operation="${operation}"`,
+    `\\.${method}\\(|send\\("${method}"|(?:call|callWithGuard|useChange)\\((?:\\w+, )?"${operation}"|operation="${operation}"`,
   );
   return readdirSync("src", { recursive: true, encoding: "utf8" })
     .filter((path) => /^(?:agent|cli|console|features\/[^/]+\/shared)\/.*\.tsx?$/.test(path))

@@ -66,7 +66,7 @@ export const ownerMutants: readonly Mutant[] = [
   },
   {
     name: "a temporary owner counts as a permanent one",
-    file: "src/features/grants/delegation.ts",
+    file: "src/core/services/access/held-grants.ts",
     find: 'level === "own" && expiresAt === undefined',
     replace: 'level === "own"',
     finding: /"no: .*temporary owner/,
