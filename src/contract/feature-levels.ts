@@ -84,4 +84,6 @@ export const since = {
   keptSchedules: 19,
   /** The names of regions that were lost permanently, and what a secret keeps of such a holder. */
   retiredRegions: 19,
+  /** The events that a command stores for webhooks, such as that of an override. */
+  actionEvents: 19,
 } as const;

@@ -170,7 +170,7 @@ export const storedState = {
     restore: "As in the backup, with what the restore adds",
   },
   webhooks: {
-    title: "Webhooks and their cursors",
+    title: "Webhooks, their cursors and unsent events",
     ...regional,
     isNeededInEachRegion: true,
     failover: "The survivor's own webhooks take over",

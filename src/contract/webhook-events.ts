@@ -23,6 +23,10 @@ const subscribable = {
   "access.break_glass": "Break-Glass Access Granted",
   "change.proposed": "Change Proposed",
   "change.decided": "Proposal Decided",
+  "protection.ended": "Environment Protection Ended",
+  "protection.overridden": "Environment Protection Overridden",
+  "key.deletion_scheduled": "Key Deletion Scheduled",
+  "token.created": "Service Token Created",
 } as const;
 
 export const detailTypes = {

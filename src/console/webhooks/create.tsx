@@ -54,8 +54,8 @@ export function CreateWebhook(props: {
       )}
       onClose={onClose}
     >
-      It gets events about this environment's own and inherited secrets, proposals and service
-      tokens, but never a value.
+      It gets events about this environment's own and inherited secrets, protection, proposals and
+      service tokens, but never a value.
     </ChangeSteps>
   );
 }

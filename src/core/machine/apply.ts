@@ -2,6 +2,7 @@
 // it depends only on the view and the command.
 import { unreachable } from "../../base/assert.ts";
 import { accept } from "../../contract/errors/errors.ts";
+import { actionEventRows } from "./action-events.ts";
 import type { Applied, AppliedAndCounted } from "./applied.ts";
 import { changeRecords } from "./change-records.ts";
 import { applyToSecret, changeSecrets } from "./change-secrets.ts";
@@ -31,7 +32,8 @@ export function applyCommand(view: StateView, envelope: Envelope): Applied {
   const now = at > before.lastAt ? { ...before, lastAt: at } : before;
   const { changes, outcome, counters } = applyAt(view, command, now);
   const history = recordHistory(view, changes, envelope, now.lastAt);
-  return { changes: changes.concat(history, countersRow(before, counters)), outcome };
+  const events = actionEventRows(view, command, changes);
+  return { changes: changes.concat(history, events, countersRow(before, counters)), outcome };
 }
 
 /** `counters` are those before the command, except that `lastAt` is already its apply time. */

@@ -32,6 +32,7 @@ import type {
   UpdateVersionStage,
   UpdateVersionStageReply,
 } from "../secrets/commands/update-version-stage.ts";
+import type { WithActionEvents } from "./action-events.ts";
 import type { ChangeRecords, ChangeRecordsReply } from "./change-records.ts";
 import type { ChangeSecrets } from "./change-secrets.ts";
 import type {
@@ -81,7 +82,7 @@ export interface CommandReplies {
 }
 
 export type CommandKind = keyof CommandReplies;
-export type Command = CommandReplies[CommandKind][0];
+export type Command = CommandReplies[CommandKind][0] & WithActionEvents;
 export type Reply = CommandReplies[CommandKind][1];
 export type ReplyTo<C extends Command> = CommandReplies[C["kind"]][1];
 

@@ -4,6 +4,7 @@ import { RefusedError } from "../../contract/errors/errors.ts";
 import type { RecordExpectation, RecordWrite } from "../machine/change-records.ts";
 import { recordKey } from "../machine/record-place.ts";
 import type { StateView } from "../machine/state-view.ts";
+import { withActionEvents, type Action } from "./action-events.ts";
 import { propose, type ProposingCall } from "./operation-call.ts";
 import type { RecordTable } from "../storage/codecs/record-table.ts";
 
@@ -15,6 +16,8 @@ export class PlannedRecords {
   readonly #view: Pick<StateView, "record">;
   readonly #expected = new Map<string, RecordExpectation>();
   readonly #writes = new Map<string, RecordWrite>();
+  /** What webhooks announce once `changeRecords` has committed this plan. */
+  readonly actions: Action[] = [];
 
   constructor(view: Pick<StateView, "record">) {
     this.#view = view;
@@ -73,8 +76,9 @@ export async function changeRecords<Reply>(
     const authorizing = call.reauthorize?.(records);
     if (authorizing !== undefined) await authorizing;
     const reply = plan(records);
-    const { expected, writes } = records;
-    if (writes.length > 0) await propose(call, { kind: "change_records", expected, writes });
+    const { expected, writes, actions } = records;
+    const command = { kind: "change_records", expected, writes } as const;
+    if (writes.length > 0) await propose(call, withActionEvents(call, command, actions));
     return reply;
   });
 }

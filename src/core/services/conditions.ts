@@ -12,6 +12,8 @@ import type { CallerInState } from "./requirements.ts";
 export interface Condition extends WebhookEvent {
   /** The condition is announced once while this stays the same. Default: `key`. */
   readonly episode?: string;
+  /** The event tells of an action at the time `at`. A later webhook does not get it. */
+  readonly isAction?: true;
 }
 
 export interface Scan {

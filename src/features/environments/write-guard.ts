@@ -43,6 +43,7 @@ import { folderOf } from "../../contract/references.ts";
 import { planUntilApplied } from "../../core/services/change-records.ts";
 import { plannedView } from "../../core/services/secrets/batch-steps.ts";
 import { withAcceptance } from "./accept-definitions.ts";
+import { withProtectionEvents } from "./protection-events.ts";
 
 type Planned = ReadonlyMap<string, PlannedSecret>;
 
@@ -278,7 +279,8 @@ async function commit(
 ): Promise<Reply> {
   requireWaiting({ deps, caller });
   if (caller.subject && protection) caller.subject.protection = protection;
-  const outcome = await deps.group.propose(write, caller).catch((error: unknown) => {
+  const command = withProtectionEvents({ deps, caller }, write, protection);
+  const outcome = await deps.group.propose(command, caller).catch((error: unknown) => {
     onUnknownOutcome?.();
     throw error;
   });

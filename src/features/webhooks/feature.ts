@@ -7,6 +7,7 @@ import { rotation } from "../rotation/feature.ts";
 import { replication } from "../replication/feature.ts";
 import { webhookRequirements } from "./requirements.ts";
 import { webhookTables } from "./tables.ts";
+import { findActionEvents } from "./action-events.ts";
 import { findStoredExpiries } from "./expiries.ts";
 import { WebhookDelivery, webhookMetrics } from "./delivery.ts";
 import { webhookHandlers, webhookChecks } from "./handlers.ts";
@@ -22,6 +23,7 @@ export const webhooks = defineFeature({
   needs: [environments, grants, rotation, replication],
   requirements: webhookRequirements,
   tables: webhookTables,
+  conditions: findActionEvents,
   expiries: [findStoredExpiries],
   start(node: Node) {
     const {

@@ -5,7 +5,7 @@ import type { ServiceDeps } from "../../core/services/deps.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { changeTypes, isOfType } from "./events.ts";
-import { isMet, required, toList } from "../../core/services/requirements.ts";
+import { isMet, required, toList, type CallerInState } from "../../core/services/requirements.ts";
 import { resourceOfEvent } from "../../core/services/secrets/find-secret.ts";
 import { toSeeEvent } from "../../core/services/secrets/requirements.ts";
 import { overlaps } from "../../core/access/grant-scope.ts";
@@ -20,6 +20,15 @@ import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 
 export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[] {
   return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);
+}
+
+/** Whether the creator could watch the secret, which may have been purged since its event. */
+export function maySeeSecret(
+  creator: CallerInState,
+  secret: Parameters<typeof resourceOfEvent>[1],
+): boolean {
+  const resource = resourceOfEvent(creator.deps.group.view, secret);
+  return isMet(creator, [toList(creator), toSeeEvent(resource)]);
 }
 
 type Subject = Pick<WebhookEvent, "type" | "secret" | "folder" | "isVisibleTo">;
@@ -109,8 +118,7 @@ export class Subscription {
     // An inherited change reveals a source of the environment.
     const reached = this.#reached.get(secret.name);
     if (reached?.some((each) => maySeeDefinition(this.#creator, each)) === false) return false;
-    const resource = resourceOfEvent(this.#creator.deps.group.view, secret);
-    return isMet(this.#creator, [toList(this.#creator), toSeeEvent(resource)]);
+    return maySeeSecret(this.#creator, secret);
   }
 
   #may(

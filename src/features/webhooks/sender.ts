@@ -245,9 +245,10 @@ export class Sender {
     }
   }
 
-  /** What happened to a request or proposal before the webhook existed is not announced. */
+  /** An action, or a step of a request or proposal, is announced only to older webhooks. */
   #isWanted(condition: Condition): boolean {
-    const isPast = condition.folder !== undefined && condition.at < this.webhook.createdAt;
+    const isDated = condition.isAction === true || condition.folder !== undefined;
+    const isPast = isDated && condition.at < this.webhook.createdAt;
     // The message of the applied batch names both persons.
     const isRepeated =
       this.webhook.format === "slack" &&

@@ -10,6 +10,7 @@ const journals: Readonly<Record<keyof typeof kindOfJournal, NewKeysRule<Uint8Arr
   "journal-history": "keep",
   "journal-purged": "keep",
   "journal-last-policy": "keep",
+  "journal-action": "keep",
 };
 
 export type RuleFor = (table: string) => NewKeysRule<Uint8Array>;

@@ -1,6 +1,7 @@
 // Enabling, disabling and deleting keys. Each change holds on every node for all requests that
 // start after its response.
 import { inRegion } from "../../../base/arn.ts";
+import { assert } from "../../../base/assert.ts";
 import { epochMs } from "../../../base/ids.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { pendingWindowDays } from "../../../contract/limits.ts";
@@ -90,7 +91,12 @@ export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, 
       if (key.id !== found.id) throw refuseCall("records_changed", {});
       requireOwn(key);
       checkAgain?.(plan);
-      return withSharedDeletion(deps, plan, accepted(doomed(key, { now, windowDays })));
+      const pending = accepted(doomed(key, { now, windowDays }));
+      assert(pending.deletion !== undefined, "a key that is pending deletion has a date");
+      const { scheduledFor } = pending.deletion;
+      const keyDeletion = { keyId: key.id, aliases: key.aliases, scheduledFor };
+      plan.records.actions.push({ keyDeletion });
+      return withSharedDeletion(deps, plan, pending);
     },
   );
   return {

@@ -58,6 +58,7 @@ export function encodeEnvelope(envelope: Envelope): Uint8Array {
     atMs: at,
     author,
     clockMs: clockAt,
+    actionEvents: command.actionEvents && [...command.actionEvents],
     ...commandTo(command),
   });
   const payload = shortLivedBytes(1 + body.length);
@@ -74,7 +75,9 @@ export function decodeEnvelope(payload: Uint8Array): Envelope {
     );
   }
   const message = decodeAs(internal.Envelope, payload.subarray(1), "a command");
-  const command = commandFrom(message);
+  const { actionEvents } = message;
+  const plain = commandFrom(message);
+  const command = actionEvents.length === 0 ? plain : { ...plain, actionEvents };
   const at = epochMs(counterOf(message.atMs, "a command's time"));
   const author = optionalText(message.author);
   if (author === undefined) return { at, command };

@@ -81,7 +81,7 @@ export function recordTable<Message extends keyof RecordMessages, Kind extends S
   return { ...table, kind, withNewKeys };
 }
 
-function codecOf<Message extends keyof RecordMessages>(
+export function codecOf<Message extends keyof RecordMessages>(
   name: string,
   message: Message,
 ): RecordTable<RecordMessages[Message]> {

@@ -133,6 +133,7 @@ export const kindOfJournal = {
   "journal-history": "history",
   "journal-purged": "history",
   "journal-last-policy": "history",
+  "journal-action": "webhooks",
 } as const satisfies Readonly<Record<string, StateKind>>;
 
 /** Applications hold ciphertexts of every version, so the material itself must stay as it is. */

@@ -79,6 +79,7 @@ const createServiceToken: Handler<"CreateServiceToken"> = async (call, request) 
     addGrant(records, recordTables.grants, toHolder(user), added);
     credential.add(records, setting.now, lifetimeSeconds);
     noteOwnersInUse(records, setting.now);
+    records.actions.push({ tokenCreated: { folder, name, level } });
     return {
       grant: added,
       serviceToken: describe(call, records, needToken(records, folder, name)),
