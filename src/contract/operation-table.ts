@@ -465,6 +465,13 @@ export const publicRows: {
   FollowIdentities: { kind: "write", on: "*", audit: ["region", "force"] },
   ProtectRegion: { kind: "write", on: "*", audit: ["to", "prefix", "tags"] },
   UnprotectRegion: { kind: "write", on: "*", audit: ["to", "prefix", "tags"] },
+  // This is no flag of UnprotectRegion, because an earlier release would ignore it and go ahead.
+  PlanUnprotectRegion: {
+    kind: "read",
+    on: "*",
+    action: "holdfast:UnprotectRegion",
+    audit: ["to", "prefix", "tags"],
+  },
   ListProtection: { kind: "read", on: "*", audit: [] },
   CheckReadiness: {
     isRelayed: true,

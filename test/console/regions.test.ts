@@ -121,6 +121,18 @@ describeConsole(
       await checkAccessibility(page);
     });
 
+    it("names the environments that the removal of a rule would stop", async () => {
+      await harness.clientFor({}).protectRegion({ to: standby, prefix: "till/" });
+      const page = await harness.open("/regions");
+      // These regions share no identities, so a rule makes no replicas, and its real plan is empty.
+      const json = { environments: [{ name: "till/prod/", isProtected: true }], hiddenCount: 1 };
+      await page.route("**/call/PlanUnprotectRegion", (route) => route.fulfill({ json }));
+      await page.getByRole("tab", { name: "Replication rules" }).click();
+      await page.getByRole("row", { name: /till/ }).getByRole("button").click();
+      await shown(dialogOf(page), "till/prod/ (protected), 1 that you may not see.");
+      await checkAccessibility(page);
+    });
+
     /** The nodes advertise other addresses than the page's, as they do behind a balancer. */
     async function expectBalancerWarning(): Promise<void> {
       const page = await harness.open("/regions/switchover");

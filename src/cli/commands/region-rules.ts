@@ -1,7 +1,7 @@
 // `holdfast region`: preparing for the loss of a region with protect, readiness and stand-in.
 import { setTimeout as pause } from "node:timers/promises";
 import { Option } from "commander";
-import { printable, printErr } from "../../base/terminal.ts";
+import { oneLine, printable, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { readinessVerdict } from "../../contract/health/readiness-checks.ts";
 import type { CheckReadinessResponse, ReadinessFinding } from "../../generated/public-contract.ts";
@@ -11,6 +11,7 @@ import { confirm, yesOption, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import { describeStopped } from "../../features/replication/shared/stopped-environments.ts";
 import { arnsStopWorking, confirmDespite, describeUsedKeys } from "./used-keys.ts";
 
 interface RuleFlags {
@@ -41,16 +42,7 @@ export const ruleCommands = [
 
   command("region unprotect", "remove a rule, and the replicas that only it requires", ruleExample)
     .addOptions([...ruleOptions, yesOption])
-    .call(async (client, flags: RuleFlags & PlanOptions) => {
-      const { to = await onlyLinked(client), prefix, tag: tags } = flags;
-      await confirm(flags, to, `The replicas of this rule in ${to} would be deleted.`);
-      const message = await client.unprotectRegion({ to, prefix, tags });
-      const isFailure = message.removed !== true;
-      const text = isFailure
-        ? `There is no such rule. ${quotedCommand("region rules")} lists them.`
-        : `Removed the rule. Its replicas in ${to} are deleted in the background.`;
-      return reply("UnprotectRegionResponse", message, { text, isFailure, isUnmatched: true });
-    }),
+    .call(unprotect, scanTimeout),
 
   command("region rules", "list this region's protection rules and stand-ins", "").call(
     async (client) => {
@@ -172,6 +164,32 @@ async function protect(
       "continues in the background as soon as it can.\n"
     : `${progressText(message)}Next: ${commandLine("region readiness", { to })}\n`;
   return reply("CheckReadinessResponse", message, { text, isFailure });
+}
+
+async function unprotect(client: HoldfastClient, flags: RuleFlags & PlanOptions): Promise<Output> {
+  const { to = await onlyLinked(client), prefix, tag: tags } = flags;
+  const rule = { to, prefix, tags };
+  const warning = await client
+    .planUnprotectRegion(rule)
+    .then((plan) => describeStopped(to, plan), describeFailedPlan);
+  if (warning !== undefined) printErr(`Warning: ${oneLine(warning)}\n`);
+  await confirm(flags, to, `The replicas of this rule in ${to} would be deleted.`);
+  const message = await client.unprotectRegion(rule);
+  const isFailure = message.removed !== true;
+  const text = isFailure
+    ? `There is no such rule. ${quotedCommand("region rules")} lists them.`
+    : `Removed the rule. Its replicas in ${to} are deleted in the background.`;
+  return reply("UnprotectRegionResponse", message, { text, isFailure, isUnmatched: true });
+}
+
+/**
+ * No failure of the plan may prevent the removal. An earlier release has no plan, and the removal
+ * itself reports a denial.
+ */
+function describeFailedPlan(error: unknown): string | undefined {
+  if (!isCallError(error)) throw error;
+  if (["unknown_operation", "access_denied"].includes(error.code)) return undefined;
+  return `Could not check which environments would stop. ${error.message}`;
 }
 
 /** Waiting cannot resolve `blockers`. `obstacles` explain why a wait does not finish. */

@@ -1,8 +1,11 @@
 // Replication rules, and the regions whose requests this one accepts.
+import Alert from "@cloudscape-design/components/alert";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
 import type { ProtectionRule } from "../../generated/public-contract.ts";
-import { useCall } from "../ui/calls.ts";
+import { describeStopped } from "../../features/replication/shared/stopped-environments.ts";
+import type { RequestOf } from "../api.ts";
+import { codeOf, useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { pairsIn } from "../ui/form.tsx";
@@ -66,6 +69,20 @@ function tagsOf({ tags }: ProtectionRule): string {
   return tags.map(({ key = "", value = "" }) => `${key}=${value}`).join(", ");
 }
 
+function StoppedEnvironments(rule: RequestOf<"PlanUnprotectRegion">): ReactNode {
+  const query = useCall("PlanUnprotectRegion", rule);
+  // During an upgrade, a node of an earlier release may get the call.
+  if (codeOf(query.error) === "unknown_operation") return null;
+  return (
+    <Loaded query={query}>
+      {(plan) => {
+        const warning = describeStopped(rule.to, plan);
+        return warning !== undefined && <Alert type="warning">{warning}</Alert>;
+      }}
+    </Loaded>
+  );
+}
+
 function Rules({
   rules,
   regions,
@@ -117,7 +134,10 @@ function Rules({
             request={() => ({ to, prefix, tags })}
             success="Removed the rule."
           >
-            The replicas in {to} that only this rule asks for are deleted.
+            <SpaceBetween size="s">
+              <div>The replicas in {to} that only this rule asks for are deleted.</div>
+              <StoppedEnvironments to={to} prefix={prefix} tags={tags} />
+            </SpaceBetween>
           </ChangeButton>
         ),
       }}

@@ -9,9 +9,11 @@ export {
 } from "./definitions.ts";
 export { computeEffect, type Effect, type EffectOptions } from "./effect.ts";
 export { findLogins, findAddressMismatches, type FolderLogin } from "./logins.ts";
+export { findNeeds } from "./needs.ts";
 export { Outline } from "./outline.ts";
 export { findReachedDefinitions, findReachedEnvironments } from "./planned-batch.ts";
-export { Resolution, withSnapshot } from "./resolution.ts";
+export { listSources } from "./protected-sources.ts";
+export { describeMissingFolders, Resolution, withSnapshot } from "./resolution.ts";
 export { engineAtPort, engineOf } from "./shared/engines.ts";
 export { contentOf } from "./shared/evaluator.ts";
 export { isReservedInProject, describeWhatItControls } from "./shared/guarded-names.ts";

@@ -296,6 +296,7 @@ describe("the operations on regions", () => {
     CompareRegion: { region: "eu-west-1" },
     ProtectRegion: { to: "eu-west-1" },
     UnprotectRegion: { to: "eu-west-1" },
+    PlanUnprotectRegion: { to: "eu-west-1" },
     ListProtection: {},
     CheckReadiness: { to: "eu-west-1" },
     SetStandIn: { region: "eu-west-1", enabled: true },

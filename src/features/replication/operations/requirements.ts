@@ -44,6 +44,8 @@ export const regionRequirements: RequirementTable<Name> = {
     }
   },
   UnprotectRegion: onRegion,
+  // The handler names only the environments that the caller may see.
+  PlanUnprotectRegion: onRegion,
   ListProtection: onRegion,
   // The findings name secrets.
   CheckReadiness: (scope) => [own(scope), listing],

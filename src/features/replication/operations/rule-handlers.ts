@@ -25,6 +25,7 @@ import {
 import { isSameFilter, putRule, writeStandIn } from "../stored-rules.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { since } from "../../../contract/feature-levels.ts";
+import { findStoppedEnvironments } from "../rules/stopped-environments.ts";
 import { fetchTargetStatus } from "../rules/target-status.ts";
 import { isLinkError, reached, type RegionWire } from "../region-wire.ts";
 import { retiredRegions } from "../../../core/services/authorization/retired-regions.ts";
@@ -41,7 +42,12 @@ export function ruleHandlers(
   replicationRules: ReplicationRules,
   wire: RegionWire,
 ): HandlersFor<
-  "ProtectRegion" | "UnprotectRegion" | "ListProtection" | "CheckReadiness" | "SetStandIn"
+  | "ProtectRegion"
+  | "UnprotectRegion"
+  | "PlanUnprotectRegion"
+  | "ListProtection"
+  | "CheckReadiness"
+  | "SetStandIn"
 > {
   return {
     ProtectRegion: async (call, request) => {
@@ -49,6 +55,7 @@ export function ruleHandlers(
       return protectRegion(call, request);
     },
     UnprotectRegion: unprotectRegion,
+    PlanUnprotectRegion: planUnprotectRegion,
     ListProtection: listProtection,
     CheckReadiness: checkReadiness(replicationRules, wire),
     SetStandIn: setStandIn,
@@ -87,6 +94,14 @@ const unprotectRegion: Handler<"UnprotectRegion"> = async (call, request) => {
     if (removed) records.put(table, request.to, { rules });
     return { removed };
   });
+};
+
+const planUnprotectRegion: Handler<"PlanUnprotectRegion"> = async (call, request) => {
+  const filter = filterOf(request);
+  const known = rulesFor(call.deps.group.view, request.to);
+  const remaining = known.filter((rule) => !isSameFilter(rule, filter));
+  if (remaining.length === known.length) return {};
+  return findStoppedEnvironments(call, request.to, remaining);
 };
 
 const listProtection: Handler<"ListProtection"> = async (call) => {

@@ -141,7 +141,7 @@ function isMatchedHere(rules: readonly StoredRule[], secret: SecretRecord): bool
 }
 
 /** The names of the superuser secrets that the rules' secrets depend on. */
-async function allDependencies(
+export async function allDependencies(
   call: OperationCall,
   rules: readonly StoredRule[],
 ): Promise<Set<string>> {
@@ -160,12 +160,18 @@ interface Wanted {
   readonly dependencies: ReadonlySet<string>;
 }
 
+export function isWanted({ rules, dependencies }: Wanted, secret: SecretRecord): boolean {
+  return isMatched(rules, secret) || dependencies.has(secret.name);
+}
+
 function planner({ deps, keyring }: OperationCall, region: string, wanted: Wanted) {
   const others = otherStandbys(deps.group.view, region);
   return (secret: SecretRecord): PlacementChange | undefined => {
-    const isWanted = isMatched(wanted.rules, secret) || wanted.dependencies.has(secret.name);
     const target = { region, keyring, now: deps.clock.now() };
-    let placement = (isWanted ? withRuleReplica : withoutRuleReplica)(secret, target);
+    let placement = (isWanted(wanted, secret) ? withRuleReplica : withoutRuleReplica)(
+      secret,
+      target,
+    );
     if (placement === undefined) return undefined;
     // A standby that takes over keeps only the replicas that it knows, so all are added together.
     for (const other of others) {

@@ -25,7 +25,7 @@ export class EnvironmentSources {
 
   /** Call it for every secret, also for replicas, since a source may have any primary region. */
   visit(secret: SecretRecord): void {
-    if (this.#isAbsent(secret)) this.#isAnyAbsent = true;
+    if (isAbsentFrom(this.#to, secret)) this.#isAnyAbsent = true;
     else if (definesEnvironment(secret)) {
       const folder = folderOf(secret.name);
       this.environments.set(folder, levelNeededBy(secret));
@@ -38,7 +38,7 @@ export class EnvironmentSources {
   async addMissing(findings: Findings): Promise<void> {
     if (!this.#isAnyAbsent || this.environments.size === 0) return;
     const { deps, caller } = this.#call;
-    const absent = sharedSecrets(deps.group.view, (each) => this.#isAbsent(each), caller);
+    const absent = sharedSecrets(deps.group.view, (each) => isAbsentFrom(this.#to, each), caller);
     for await (const { name } of absent) {
       const environment = this.#neededBy.get(name) ?? this.#includerOf(folderOf(name));
       if (environment === undefined) continue;
@@ -53,9 +53,10 @@ export class EnvironmentSources {
     if (own !== undefined && definesEnvironment(own)) return undefined;
     return this.#includerOf(folderOf(folder.slice(0, -1)));
   }
+}
 
-  #isAbsent({ placement, deletion }: SecretRecord): boolean {
-    if (deletion !== undefined || placement?.home === this.#to) return false;
-    return !placement?.copies.some(({ region, task }) => region === this.#to && task === "copy");
-  }
+/** Whether the region lacks the secret, and is not to get it. A deleted secret is not missed. */
+export function isAbsentFrom(to: string, { placement, deletion }: SecretRecord): boolean {
+  if (deletion !== undefined || placement?.home === to) return false;
+  return !placement?.copies.some(({ region, task }) => region === to && task === "copy");
 }

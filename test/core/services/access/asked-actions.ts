@@ -77,6 +77,7 @@ const exceptions: Partial<Record<CallName, Row>> = {
   PutKeyGrant: ["kms:PutKeyPolicy", "nothing"],
   DeleteKeyGrant: ["kms:PutKeyPolicy", "nothing"],
   Watch: ["secretsmanager:ListSecrets", "nothing"],
+  PlanUnprotectRegion: ["holdfast:UnprotectRegion", "nothing"],
   WhoAmI: ["holdfast:WhoAmI", "anybody"],
 };
 

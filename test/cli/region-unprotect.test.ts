@@ -1,0 +1,86 @@
+// What `region unprotect` does with the server's plan, and without one.
+import assert from "node:assert/strict";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, beforeEach, describe, it } from "mocha";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
+import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
+import { runHoldfast, type Run } from "./run-holdfast.ts";
+
+function plan({ prefix }: { readonly prefix?: string }): object {
+  if (prefix === "older/") throw refuseCall("unknown_operation", {});
+  if (prefix === "failing/") throw refuseCall("malformed_request", { reason: "Broken" });
+  const environments = [{ name: "shop/prod/", isProtected: true }, { name: "shop/dev/" }];
+  return prefix === "shop/" ? { environments, moreCount: 3, hiddenCount: 2 } : {};
+}
+
+describe("holdfast region unprotect", () => {
+  let region: GrpcRegion;
+  let folder: string;
+  let isRemoved: boolean;
+
+  before(async () => {
+    region = await serveRegion(async (operation, _caller, request) => {
+      if (operation !== "UnprotectRegion") return plan(request);
+      isRemoved = true;
+      return { removed: true };
+    });
+    folder = await mkdtemp(join(tmpdir(), "holdfast-cli-"));
+    await writeFile(join(folder, "ca.pem"), region.ca);
+  });
+
+  beforeEach(() => {
+    isRemoved = false;
+  });
+
+  after(async () => {
+    await region[Symbol.asyncDispose]();
+    await rm(folder, { recursive: true });
+  });
+
+  function unprotect(prefix: string, flags: readonly string[], stdin?: string): Promise<Run> {
+    const environment = {
+      HOLDFAST_ENDPOINT: region.endpoint,
+      HOLDFAST_TOKEN: token,
+      HOLDFAST_CA_FILE: join(folder, "ca.pem"),
+    };
+    const words = ["region", "unprotect", "--to", "us-east-1", "--prefix", prefix, ...flags];
+    return runHoldfast(words, { environment, stdin });
+  }
+
+  const warning =
+    "Warning: Without this rule, us-east-1 cannot serve these environments with all their " +
+    "variables: shop/prod/ (protected), shop/dev/, 3 more, 2 that you may not see.\n";
+
+  it("names the environments before it asks, and keeps the rule without consent", async () => {
+    const { exitCode, stderr } = await unprotect("shop/", [], "no\n");
+    assert.equal(exitCode, 2);
+    assert.ok(stderr.startsWith(`${warning}The replicas of this rule`), stderr);
+    assert.equal(isRemoved, false);
+  });
+
+  it("asks only for the region's name, which a script can supply", async () => {
+    assert.equal((await unprotect("shop/", [], "us-east-1\n")).exitCode, 0);
+    assert.equal(isRemoved, true);
+  });
+
+  it("keeps the rule without consent if the server has no plan", async () => {
+    assert.equal((await unprotect("older/", [])).exitCode, 2);
+    assert.equal(isRemoved, false);
+  });
+
+  for (const [when, prefix, printed] of [
+    ["after the warning", "shop/", /^Warning: Without this rule/],
+    ["silently if no environment is concerned", "other/", /^$/],
+    ["silently if the server has no plan", "older/", /^$/],
+    ["even if the plan fails", "failing/", /^Warning: Could not check which environments/],
+  ] as const) {
+    it(`removes the rule with --yes, ${when}`, async () => {
+      const { exitCode, stderr } = await unprotect(prefix, ["--yes"]);
+      assert.equal(exitCode, 0, stderr);
+      assert.match(stderr, printed);
+      assert.equal(isRemoved, true);
+    });
+  }
+});
