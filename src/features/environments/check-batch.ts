@@ -18,8 +18,6 @@ import type { PlannedWrite } from "./write-steps.ts";
 
 type Planned = ReadonlyMap<string, PlannedSecret>;
 
-/** An audit record names at most this many overridden environments. */
-const maxAudited = 20;
 /** Each takes about a millisecond, while other writes to it wait. See docs/reference/limits.md. */
 const maxProtectedReached = 1_000;
 
@@ -67,7 +65,8 @@ export async function checkPlannedWrite(
   } = call.deps.writeOptions ?? {};
   if (folders.length === 0 && !checksAll) return undefined;
   if (folders.length > maxProtectedReached) {
-    if (overrideProtection) return { isProtectionUnchecked: true };
+    const overriddenEnvironments = folders.slice(0, maxProtectedReached);
+    if (overrideProtection) return { overriddenEnvironments, isProtectionUnchecked: true };
     const problem = `This write reaches ${folders.length} protected environments, and the server checks at most ${maxProtectedReached}.`;
     throw refuseCall("environment_protected", { problems: [problem] });
   }
@@ -76,10 +75,8 @@ export async function checkPlannedWrite(
   const reached = checksAll ? await batch.findReached(lists) : splitByVisibility(call, folders);
   const { breaks, unchecked, lateCount, isProtectionUnchecked } = await findBreaks(batch, reached);
   const stopped = breaks.filter(({ isProtected }) => isProtected);
-  if (!overrideProtection) {
-    const late = unchecked.filter((each) => isProtectedIn(batch.before, each));
-    rejectProtected(call, stopped, late.length);
-  }
+  const late = unchecked.filter((each) => isProtectedIn(batch.before, each));
+  if (!overrideProtection) rejectProtected(call, stopped, late.length);
   if (checksAll) {
     throwIfBroken(
       call,
@@ -94,7 +91,7 @@ export async function checkPlannedWrite(
   if (stopped.length === 0 && !isProtectionUnchecked) return undefined;
   return {
     overriddenEnvironments: unlessEmpty(
-      stopped.slice(0, maxAudited).map(({ target }) => String(target)),
+      [...stopped.map(({ target }) => target), ...late].map(String),
     ),
     isProtectionUnchecked: isProtectionUnchecked || undefined,
   };

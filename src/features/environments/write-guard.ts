@@ -61,6 +61,8 @@ function getGuard({ group }: ServiceDeps): WriteGuard {
 
 /** With `rejectBreaks`, a change of a key checks this many secrets besides the protected ones. */
 const maxUnprotectedDependents = 1_000;
+/** An audit record names at most this many overridden environments. */
+const maxAudited = 20;
 
 export const guardWrite: Environments["guardWrite"] = ({ deps, caller }, command) => {
   const write = asWrite(deps, command);
@@ -278,7 +280,10 @@ async function commit(
   onUnknownOutcome?: () => void,
 ): Promise<Reply> {
   requireWaiting({ deps, caller });
-  if (caller.subject && protection) caller.subject.protection = protection;
+  if (caller.subject && protection) {
+    const overriddenEnvironments = protection.overriddenEnvironments?.slice(0, maxAudited);
+    caller.subject.protection = { ...protection, overriddenEnvironments };
+  }
   const command = withProtectionEvents({ deps, caller }, write, protection);
   const outcome = await deps.group.propose(command, caller).catch((error: unknown) => {
     onUnknownOutcome?.();

@@ -271,9 +271,7 @@ describe("the outcome of a write to a protected environment", () => {
     const folders = times(1_001, (at) => `app${at}/`);
 
     await assertStopped(checkPlannedWrite(call, write, folders), /reaches 1001 protected/);
-    assert.deepEqual(await checkPlannedWrite(overriding, write, folders), {
-      isProtectionUnchecked: true,
-    });
+    assert.ok((await checkPlannedWrite(overriding, write, folders))?.isProtectionUnchecked);
     await checkPlannedWrite(call, write, folders.slice(1));
   });
 });
