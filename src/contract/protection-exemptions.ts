@@ -10,6 +10,7 @@ export const exemptionReasons = {
   access: "It may be a revocation, which nothing may hold up.",
   rotation: "A database's new password must become current, or the old one return.",
   regions: "A failover or a repair of replication must work whatever state an environment is in.",
+  protection: "Protection must be able to end, and its start changes no read.",
   unrelated: "It changes nothing that a read of an environment uses.",
 } as const;
 
@@ -104,6 +105,7 @@ const exemptByReason = {
     "FailBack",
     "DiscardOrphan",
   ],
+  protection: ["SetEnvironmentProtection"],
   unrelated: [
     "CreateKey",
     "UpdateKeyDescription",
@@ -117,7 +119,6 @@ const exemptByReason = {
     "WithdrawProposal",
     "CreateWebhook",
     "DeleteWebhook",
-    "SetEnvironmentProtection",
     "InviteMember",
     "RevokeJoinToken",
     "PromoteMember",

@@ -4,5 +4,6 @@ import { isGuardedMethod } from "../../src/features/environments/shared/guarded-
 export function checksOf(operation: string): object {
   const method = operation.replace(/^./, (first) => first.toLowerCase());
   const checks = isGuardedMethod(method) ? { rejectBreaks: true, overrideProtection: false } : {};
+  if (operation === "ScheduleKeyDeletion") return { ...checks, rejectBreaks: false };
   return operation === "RotateSecret" ? { ...checks, requireRelinked: true } : checks;
 }

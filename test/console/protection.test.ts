@@ -216,6 +216,8 @@ describeConsole("protected environments", (harness) => {
   it("needs no override if the user accepts the share of a new source", async () => {
     await createProtected("dyke");
     await storeAll(harness.client, { "dyke-mail/SMTP": "localhost" });
+    await userWith("dyke-api", "read", "dyke/prod/");
+    await harness.client.putGrant({ holder: "user/dyke-api", level: "read", prefix: "dyke-base/" });
     const page = await harness.open("/secrets?folder=dyke/");
     await button(page, "Manage dyke/prod/").click();
     await page.getByRole("menuitem", { name: "Includes and offline use" }).click();

@@ -101,6 +101,7 @@ export const commands = [
     .option("--description <text>", "a description")
     .option("--tag <key=value>", "a tag; repeatable", collectTag)
     .option(...untagOption)
+    .addOption(yesOption)
     .call(async (client, keyId: string, options: KeyOptions, self: Command) => {
       const { description, tag: tags, untag: tagKeys } = options;
       if ((description ?? tags ?? tagKeys) === undefined) {
@@ -146,7 +147,8 @@ export const commands = [
     .option("--window <days>", "the waiting period, 7 to 30 days; 30 by default", days)
     .option("--force", "even if secrets or applications use it; their data is then lost")
     .call(async (client, keyId: string, { window, force }: DeleteOptions, self: Command) => {
-      const message = await new Writer(client, self).send("scheduleKeyDeletion", {
+      // Only --force lets a deletion reach a secret, and that flag already accepts its loss.
+      const message = await new Writer(client, self, { breaks: true }).send("scheduleKeyDeletion", {
         keyId,
         pendingWindowInDays: window,
         force,

@@ -138,6 +138,8 @@ export interface SecretKind {
     secret: SecretRecord,
     choice: VersionChoice,
   ): Promise<ResponseOf<"GetSecretValue">>;
+  /** Returns the JSON keys that a value of this kind may have, but that this secret's lack. */
+  absentKeys(call: OperationCall, secret: SecretRecord): readonly string[];
   /**
    * Whether something outside the region still depends on the secret, so that a purge must wait.
    */

@@ -140,7 +140,7 @@ async function findNewProblems(
   }
   const before = await inspect(batch.before, target, purpose);
   const protection = (await rules?.findProblems(target, before, after)) ?? [];
-  // A repair uncovers the problems that the environment's failure as a whole has hidden.
+  // The environment could not be evaluated before, so its old problems would all look new.
   if (rules && before.graph === undefined) return { read: [], run: [], protection };
   const read = subtract(after.read, before.read);
   const newForRun = subtract(after.run, before.run);

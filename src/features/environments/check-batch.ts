@@ -18,7 +18,7 @@ import type { PlannedWrite } from "./write-steps.ts";
 
 type Planned = ReadonlyMap<string, PlannedSecret>;
 
-/** Each takes about a millisecond, while other writes to it wait. See docs/reference/limits.md. */
+/** Checking one takes about a millisecond, and other writes wait. See docs/reference/limits.md. */
 const maxProtectedReached = 1_000;
 
 /**
@@ -109,9 +109,13 @@ export async function checkExemptWrite(
 ): Promise<undefined> {
   const batch = new PlannedBatch(call, secrets, keyWrites);
   const reached = splitByVisibility(call, folders.slice(0, maxProtectedReached));
-  const { breaks } = await findBreaks(batch, reached);
+  const { breaks, isProtectionUnchecked } = await findBreaks(batch, reached);
   const lockOutsOf = ({ protection }: Break) => protection.filter(({ isLockOut }) => isLockOut);
   throwIfBroken(call, breaks, lockOutsOf, { isLockOut: true });
+  if (isProtectionUnchecked) {
+    const problem = "The readers of a protected environment cannot be checked now.";
+    throw refuseCall("environments_broken", { problems: [problem], count: 0 });
+  }
 }
 
 function splitByVisibility(

@@ -59,13 +59,17 @@ export async function computeEffect(
   const environments: EnvironmentEffect[] = [];
   const quoted: Link[] = [];
   let bytes = 0;
+  let unevaluatedCount = 0;
   // An environment counts as omitted until it has been checked and its findings fit the response.
   let omitted = reached.targets.length;
   for (const target of selectTargets(reached.targets, breaks, unchecked)) {
     const broken = unlisted.get(target);
-    const comparison =
-      clock.monotonicMs() > batch.untilMs ? undefined : await tryToCompare(batch, target, readers);
-    if (!comparison && !broken) continue;
+    const isLate = clock.monotonicMs() > batch.untilMs;
+    const comparison = isLate ? undefined : await tryToCompare(batch, target, readers);
+    if (!comparison && !broken) {
+      if (!isLate) unevaluatedCount += 1;
+      continue;
+    }
     const problems = describeBreak(broken);
     const definition = classifyDefinitionChange(batch, target);
     const shares = await findAffectedShares(call, planned, target, definition);
@@ -86,7 +90,7 @@ export async function computeEffect(
     environments,
     hiddenEnvironments: reached.hidden.length + reached.hiddenLists,
     omittedEnvironments: omitted,
-    uncheckedEnvironments: unchecked.length,
+    uncheckedEnvironments: unchecked.length + unevaluatedCount,
     ...(unreadable === "peek" && countUnlisted([...unlisted.values()])),
   };
 }

@@ -32,17 +32,19 @@ export function findLaterLosses(
   const messages: string[] = [];
   for (const [name, planned] of batch.findReaching(home)) {
     if (needed?.has(name) === false) continue;
-    if (hasWorkingKey(batch.before, planned.before) && !hasWorkingKey(batch.after, planned.after)) {
+    if (rankKey(batch.after, planned.after) < rankKey(batch.before, planned.before)) {
       messages.push(`${shown(name)} would lose its key`);
     }
     for (const region of listLostReplicas(planned)) {
       if (definition === undefined || !listHolders(definition).includes(region)) continue;
-      messages.push(`${region} serves it too, and would lose the replica of ${shown(name)}`);
+      messages.push(
+        `it is also served in ${region}, which would lose its replica of ${shown(name)}`,
+      );
     }
   }
-  const doomedAlready = new Set(before && listDoomedKeys(before).keys());
-  for (const [id, name] of before && after ? listDoomedKeys(after) : []) {
-    if (doomedAlready.has(id)) continue;
+  const lostAlready = new Set(before && listFieldsLostAtRotation(before).keys());
+  for (const [id, name] of before && after ? listFieldsLostAtRotation(after) : []) {
+    if (lostAlready.has(id)) continue;
     messages.push(
       `the next rotation of ${shown(name)} would replace its whole JSON value, because that has no key "password"`,
     );
@@ -60,25 +62,28 @@ function listNeededSecrets({ links, snapshot }: Graph): ReadonlySet<string> {
   return new Set([...definitions, ...Array.from(links.values(), ({ name }) => name)]);
 }
 
-/** Returns whether the secret's next value could be encrypted. */
-export function hasWorkingKey({ call }: State, secret: SecretRecord | undefined): boolean {
-  if (!secret?.kmsKeyId) return true;
+const keyRanks = { gone: 0, disabled: 1, working: 2 };
+
+/** Rates the key that would encrypt the secret's next value. */
+export function rankKey({ call }: State, secret: SecretRecord | undefined): number {
+  if (!secret?.kmsKeyId) return keyRanks.working;
   const key = chosenKey(call, secret.kmsKeyId);
-  return key !== undefined && mayDo(key, "use");
+  if (key?.state === "Disabled") return keyRanks.disabled;
+  return key !== undefined && mayDo(key, "use") ? keyRanks.working : keyRanks.gone;
 }
 
 /** Maps each link to a JSON key that the next rotation would remove to the name of its secret. */
-function listDoomedKeys({ links, state }: Graph): ReadonlyMap<string, string> {
+function listFieldsLostAtRotation({ links, state }: Graph): ReadonlyMap<string, string> {
   const { call, cache } = state;
-  const doomed = new Map<string, string>();
+  const lost = new Map<string, string>();
   for (const [id, { name, reference, versionId, isOpen }] of links) {
     if (reference.key === undefined || isPinned(reference) || !isOpen) continue;
     const secret = call.deps.group.view.secret(name);
     if (secret === undefined || versionId === undefined || !isRandomized(state, secret)) continue;
     const { value } = new Sources(call, cache).open(secret, versionId);
-    if (typeof value === "string" && !jsonFields(value)?.has("password")) doomed.set(id, name);
+    if (typeof value === "string" && !jsonFields(value)?.has("password")) lost.set(id, name);
   }
-  return doomed;
+  return lost;
 }
 
 /** Returns whether the built-in function `random-value` rotates the secret, under any name. */

@@ -36,11 +36,11 @@ export const readerSearchMs = 2_000;
 /** A need is something that a reader must be allowed to do, for one secret. */
 interface ReaderNeed {
   /**
-   * - `beginning`: to begin the read. The secret is the environment's definition.
+   * - `definition`: to begin the read, which usually means to see the environment's definition.
    * - `value`: to read one version.
    * - `next_value`: to decrypt with the key that the secret has chosen.
    */
-  readonly kind: "beginning" | "value" | "next_value";
+  readonly kind: "definition" | "value" | "next_value";
   readonly name: string;
   readonly version: Version;
   /** Needs are equal if they have the same kind, secret, selector of a version, and key. */
@@ -141,18 +141,18 @@ interface Comparison {
   /** Names further secrets that count as new sources, although no known value needs them. */
   readonly possible?: readonly string[];
   /** Says whether policies may decide differently for the secret, as after a change of its tags. */
-  readonly isRetagged?: (name: string) => boolean;
+  readonly mayDecideDifferently?: (name: string) => boolean;
 }
 
 export function compareNeeds(
   before: Graph,
   after: Graph,
-  { possible = [], isRetagged }: Comparison,
+  { possible = [], mayDecideDifferently }: Comparison,
 ): ChangedNeeds {
   const home = ownFolder(after.snapshot).prefix;
   const present = listNeeds(before);
   const future = [...listNeeds(after).values()];
-  const changed = future.filter(({ id, name }) => !present.has(id) || isRetagged?.(name));
+  const changed = future.filter(({ id, name }) => !present.has(id) || mayDecideDifferently?.(name));
 
   const declaredBefore = new Set([...listFolders(before), ...before.snapshot.used.keys()]);
   const presentSources = new Set(Array.from(present.values(), ({ source }) => source));
@@ -180,7 +180,7 @@ function listNeeds(graph: Graph): Map<string, ReaderNeed> {
   const { definedBy, prefix: home } = ownFolder(snapshot);
   // Without sources, a read needs no right on the definition.
   const hasSources = Boolean(definedBy?.definition?.sources.length);
-  add({ kind: "beginning", name: definitionName(home), version: {}, source: home }, hasSources);
+  add({ kind: "definition", name: definitionName(home), version: {}, source: home }, hasSources);
   for (const { name, reference: version, versionId } of links.values()) {
     const folder = snapshot.contains(name)
       ? innermostFirst.find((each) => name.startsWith(each))
@@ -231,7 +231,7 @@ function meetsNeed(
   { snapshot }: Graph,
   { kind, name, version }: ReaderNeed,
 ): boolean {
-  if (kind === "beginning") return isMet(call, toBeginRead(call, snapshot));
+  if (kind === "definition") return isMet(call, toBeginRead(call, snapshot));
   if (kind === "value") return isMet(call, toReadVersion(call, name, version));
   const secret = call.deps.group.view.secret(name);
   const key = chosenKey(call, secret?.kmsKeyId);
@@ -247,7 +247,7 @@ function isLeftOut(
   { before, after: { snapshot } }: Readonly<Record<"before" | "after", Graph>>,
   { kind, name }: ReaderNeed,
 ): boolean {
-  if (kind === "beginning" || !name.startsWith(ownFolder(snapshot).prefix)) return false;
+  if (kind === "definition" || !name.startsWith(ownFolder(snapshot).prefix)) return false;
   const secret = call.deps.group.view.secret(name);
   if (secret === undefined || !readsPlainFolder(call, snapshot)) return false;
   const wasNeeded = [...before.links.values()].some((each) => each.name === name);

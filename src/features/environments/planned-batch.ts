@@ -79,7 +79,7 @@ export class PlannedBatch {
   /** The checks stop after half of the remaining time, so that the call can meet its deadline. */
   readonly untilMs: number;
 
-  /** `keyWrites` are the changes of keys and aliases. `secrets` then has those that use them. */
+  /** If `keyWrites` changes keys or aliases, `secrets` holds the secrets that use those keys. */
   constructor(
     call: OperationCall,
     secrets: ReadonlyMap<string, PlannedSecret>,

@@ -24,7 +24,8 @@ import { withoutPeriod } from "../../contract/health/finding.ts";
 
 export const maxNamedProblems = 5;
 
-const keyObstacle = "A key that it needs is disabled or gone";
+const lostKey = "a key that it needs would be disabled or gone";
+const keyObstacle = "a key that it needs is disabled or gone";
 
 export interface Problem {
   readonly message: string;
@@ -96,8 +97,11 @@ export async function inspect(state: State, target: Target, purpose: Purpose): P
     // This error concerns the whole target, which may have too many secrets, for example. Such an
     // error breaks an environment with a definition. It does not break a plain list of folders,
     // because the client then falls back on reading the secrets one by one.
-    const problems = wholeProblems(typeof target === "string" ? [error.message] : []);
-    const obstacle = isUndecryptable(error) ? keyObstacle : withoutPeriod(error.message);
+    const message = isUndecryptable(error) && purpose !== "health" ? lostKey : error.message;
+    const problems = wholeProblems(typeof target === "string" ? [message] : []);
+    const obstacle = isUndecryptable(error)
+      ? keyObstacle
+      : `it cannot be read (${withoutPeriod(error.message)})`;
     return { read: problems, run: problems, obstacle };
   }
 }
@@ -202,7 +206,10 @@ function describeProblem(graph: Graph, variable: Variable, reason: Error | undef
   };
   if (reason && secrets.every((each) => sources.mayRead(each)) && chain.every(isReadable)) {
     const quoted = chain.filter(({ refersTo }) => refersTo.size > 0);
-    return { message: `${variable.name}: ${forecastOf(reason)}`, quoted };
+    return {
+      message: `${variable.name}: ${isUndecryptable(reason) ? lostKey : forecastOf(reason)}`,
+      quoted,
+    };
   }
   const names = secrets.filter((each) => isDescribable(call, each)).map(({ name }) => name);
   const subject = names.length > 0 ? names.join(" and ") : "a secret that you may not describe";

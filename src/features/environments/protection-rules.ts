@@ -68,7 +68,7 @@ export class ProtectionRules {
     if (before.obstacle === undefined) return problems;
     this.isIncomplete = true;
     if (problems.length > 0 || isRepair(this.#batch, home)) return problems;
-    const message = `it cannot be checked now, so only a plain value, a restore or a move to a working key is accepted. ${before.obstacle}`;
+    const message = `${before.obstacle}, so this write cannot be checked. Repair that first`;
     return [{ ...problem(message), isUncertain: true }];
   }
 
@@ -91,11 +91,11 @@ export class ProtectionRules {
     const { call } = before.state;
     const home = ownFolder(after.snapshot).prefix;
     const { secrets, changesKeys } = this.#batch;
-    const isRetagged = (name: string): boolean => {
+    const mayDecideDifferently = (name: string): boolean => {
       const planned = secrets.get(name);
       return planned !== undefined && (changesKeys || planned.before?.tags !== planned.after?.tags);
     };
-    const needs = compareNeeds(before, after, { isRetagged });
+    const needs = compareNeeds(before, after, { mayDecideDifferently });
 
     // Each protected environment has its own time for this search.
     const untilMs = Math.min(this.#batch.untilMs, call.deps.clock.monotonicMs() + readerSearchMs);
@@ -146,12 +146,12 @@ function describeUnshared(after: Graph, source: string, readers: string): Protec
   ];
   if (!declared.includes(source)) {
     return problem(
-      `it would need a secret that is not shared with its readers, which locks out ${readers}`,
+      `it would need a secret that is not shared with its readers, so ${readers} could not read it`,
     );
   }
   const holder = shareHolder(sharedFolderOf(ownFolder(snapshot).prefix));
   const share = quotedCommand("access grant", holder, "read", source);
-  const message = `it would need ${source}, which is not shared with its readers (${share} shares it), and so lock out ${readers}`;
+  const message = `it would need ${source}, which is not shared with its readers (${share} shares it), so ${readers} could not read it`;
   return { ...problem(message), source };
 }
 
@@ -170,19 +170,17 @@ function findRemoved({ read, run }: Inspection, before: Graph, after: Graph): re
     if (isBroken(variable.name)) return [];
     if (successor === undefined) return describeLoss(before, variable, "be removed");
     return fallsBack(variable, successor, home)
-      ? describeLoss(before, variable, "fall back on a value that it now overrides")
+      ? describeLoss(before, variable, "fall back on another value")
       : [];
   });
 }
 
 /**
  * Deleting `shop/prod/DB_HOST` leaves the variable, if `shared/DB_HOST` exists, but production then
- * connects to another database. The values are not compared, because the outcome would let a writer
- * guess a value that they may not read.
+ * connects to another database. Swapping two includes can do the same. The values are not compared,
+ * because the outcome would let a writer guess a value that they may not read.
  */
 function fallsBack(before: Variable, after: Variable, home: string): boolean {
-  const isStillGiven = [after, ...after.covered].map(formatOrigin).includes(formatOrigin(before));
-  if (isStillGiven) return false;
   const wasOverridden = before.covered.map(formatOrigin).includes(formatOrigin(after));
   return wasOverridden || (before.prefix === home && after.prefix !== home);
 }

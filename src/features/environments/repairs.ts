@@ -1,6 +1,6 @@
 // Decides which writes a protected environment accepts while it cannot be evaluated, as when the
 // key of one of its secrets is disabled. A write that cannot be checked must not pass, but nobody
-// should need an override to end the outage. So these pass: a value without a new reference, a
+// should need an override to end the outage. So these pass: a plain value that replaces another, a
 // restored secret, and a move to a working key.
 import { jsonFields, plainValue } from "../../base/json-object.ts";
 import { concernsDefinition } from "../../contract/environment-definition.ts";
@@ -9,24 +9,28 @@ import { keyIdOf } from "../../core/secrets/data-keys.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import type { PlannedSecret } from "../../core/services/extensions.ts";
 import { chosenKey } from "../../core/services/keys/key-use.ts";
-import { hasWorkingKey } from "./later-losses.ts";
 import type { PlannedBatch, State } from "./planned-batch.ts";
 import { isProblem } from "./problems.ts";
 import type { Content } from "./shared/variables.ts";
 import { Sources, findVersionId } from "./sources.ts";
 import { isChecked } from "./write-steps.ts";
+import { rankKey } from "./later-losses.ts";
 
 export function isRepair(batch: PlannedBatch, home: string): boolean {
-  return batch.findReaching(home).every(([, planned]) => isRepairOf(batch, planned));
+  const secrets = batch.findReaching(home).map(([, planned]) => planned);
+  if (!batch.changesKeys) return secrets.every((each) => isRepairOf(batch, each));
+  // The write must give some secret a better key, and delete none that a value is under.
+  const records = secrets.flatMap(({ after }) => after ?? []);
+  const isImproved = (secret: SecretRecord): boolean =>
+    rankKey(batch.after, secret) > rankKey(batch.before, secret);
+  const isLost = (secret: SecretRecord): boolean =>
+    isKeyPendingDeletion(batch.after, secret) && !isKeyPendingDeletion(batch.before, secret);
+  return records.some(isImproved) && !records.some(isLost);
 }
 
 function isRepairOf(batch: PlannedBatch, { before, after, steps }: PlannedSecret): boolean {
   if (after === undefined || after.deletion !== undefined) {
     return before === undefined || before.deletion !== undefined;
-  }
-  if (batch.changesKeys) {
-    const isDoomed = isKeyDoomed(batch.after, after) && !isKeyDoomed(batch.before, after);
-    return hasWorkingKey(batch.after, after) && !isDoomed;
   }
   const { view } = batch.before.call.deps.group;
   if (steps.some((step) => step.kind === "change_rotation" && isChecked(view, step))) return false;
@@ -36,15 +40,12 @@ function isRepairOf(batch: PlannedBatch, { before, after, steps }: PlannedSecret
     return isSameValue && wasDefinition === definesEnvironment(after);
   }
   if (isSameValue) return true;
-  const replaced = before && tryToOpen(batch.before, before);
-  return isPlainReplacement(
-    typeof replaced === "string" ? replaced : "",
-    tryToOpen(batch.after, after),
-  );
+  if (before === undefined) return false;
+  return isPlainReplacement(tryToOpen(batch.before, before), tryToOpen(batch.after, after));
 }
 
 /** Returns whether the key of the secret's current value is scheduled for deletion. */
-function isKeyDoomed({ call }: State, secret: SecretRecord): boolean {
+function isKeyPendingDeletion({ call }: State, secret: SecretRecord): boolean {
   const versionId = findVersionId(secret);
   const keyRef = versionId === undefined ? undefined : secret.versions.get(versionId)?.keyRef;
   return keyRef !== undefined && chosenKey(call, keyIdOf(keyRef))?.deletion !== undefined;
@@ -62,13 +63,21 @@ function tryToOpen({ call, cache }: State, secret: SecretRecord): Content | unde
   }
 }
 
-/** A plain replacement is text that keeps every JSON key, and adds no reference. */
-function isPlainReplacement(before: string, after: Content | undefined): boolean {
+/**
+ * A plain replacement is text with the same JSON keys, if any, and without a new reference. A value
+ * that cannot be decrypted may be replaced by any text, because its key may be gone permanently.
+ */
+function isPlainReplacement(before: Content | undefined, after: Content | undefined): boolean {
   if (typeof after !== "string" || after.includes("\0")) return false;
-  const keys = jsonFields(after);
-  const keepsKeys = [...(jsonFields(before)?.keys() ?? [])].every((key) => keys?.has(key));
+  if (typeof before !== "string") return listReferences(after).length === 0;
   const known = new Set(listReferences(before));
+  const keepsKeys = listKeys(before) === listKeys(after);
   return keepsKeys && listReferences(after).every((each) => known.has(each));
+}
+
+function listKeys(text: string): string | undefined {
+  const fields = jsonFields(text);
+  return fields && JSON.stringify([...fields.keys()].sort());
 }
 
 function listReferences(text: string): readonly string[] {

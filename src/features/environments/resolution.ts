@@ -47,11 +47,10 @@ import { maySeeDefinition } from "./definitions.ts";
 import { givesVariables, ownFolder, takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
 import { ReadLimitError, Sources, findVersionId, type SourceCache } from "./sources.ts";
 import { leasedLoginKeys } from "../../contract/leases.ts";
+import { kindOf } from "../../core/services/extensions.ts";
 
 /** Overridden variables also count toward this limit. See docs/reference/limits.md. */
 const maxVariables = 10_000;
-
-const emptyLogin = JSON.stringify(Object.fromEntries(leasedLoginKeys.map((key) => [key, ""])));
 
 export interface Rules {
   /**
@@ -353,7 +352,7 @@ export class Resolution {
     if (versionId === undefined) throw missingError(chain, "it is deleted, or has no such version");
     if (!hasStoredValue(secret)) {
       if (leased === "skip") return { name };
-      if (leased === "keys") return { name, value: emptyLogin };
+      if (leased === "keys") return { name, value: this.#emptyLogin(secret) };
       throw new UnresolvedError(
         chain,
         `that secret is leased, so only ${quotedCommand("run")} and templates can use it`,
@@ -367,6 +366,12 @@ export class Resolution {
     if (mayDecrypt) return this.sources.open(secret, versionId);
     const isFollowed = from !== undefined && this.#rules.followsFrom?.(from) === true;
     return isFollowed ? this.#conceal(this.sources.open(secret, versionId)) : { name };
+  }
+
+  #emptyLogin(secret: SecretRecord): string {
+    const absent = kindOf(this.#call.deps, secret)?.absentKeys(this.#call, secret);
+    const keys = leasedLoginKeys.filter((key) => absent?.includes(key) !== true);
+    return JSON.stringify(Object.fromEntries(keys.map((key) => [key, ""])));
   }
 
   /** Returns the same object for each use of a version, so that its JSON is parsed only once. */

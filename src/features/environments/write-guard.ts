@@ -114,7 +114,7 @@ class WriteGuard {
     const mayReach = !this.#sources.isLoaded(view) || this.#lookUp(view, footprint).length > 0;
     if (!mayReach && !rejectsBreaks) return "none";
     const { steps, changesKeys } = footprint;
-    // The operation that turns protection on is exempt, but must take its turn.
+    // The operation that turns protection on must take its turn. `#takeTurn` skips its check.
     const isExempt = isExemptOperation(deps)
       ? !steps.some(({ kind }) => kind === "accept_definition")
       : areExempt(view, steps);
@@ -281,8 +281,11 @@ async function commit(
 ): Promise<Reply> {
   requireWaiting({ deps, caller });
   if (caller.subject && protection) {
-    const overriddenEnvironments = protection.overriddenEnvironments?.slice(0, maxAudited);
-    caller.subject.protection = { ...protection, overriddenEnvironments };
+    const audited = protection.overriddenEnvironments?.slice(0, maxAudited);
+    caller.subject.protection = {
+      ...protection,
+      ...(audited && { overriddenEnvironments: audited }),
+    };
   }
   const command = withProtectionEvents({ deps, caller }, write, protection);
   const outcome = await deps.group.propose(command, caller).catch((error: unknown) => {

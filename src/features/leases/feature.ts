@@ -17,6 +17,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { definitionOf } from "./lease-definition.ts";
 import { exposedLoginsAt } from "./lease-store.ts";
+import { listAbsentKeys } from "./absent-keys.ts";
 
 export const leases = defineFeature({
   name: "leases",
@@ -55,6 +56,7 @@ function leasedKind(all: Leases): SecretKind {
   const isInUse = (secret: SecretRecord): boolean => mayHaveUsers(services.group.view, secret);
   return {
     read: readLease.bind(undefined, all.issue.bind(all)),
+    absentKeys: listAbsentKeys,
     isInUse,
     async release(call, secret) {
       await all.clear(call.caller, secret);

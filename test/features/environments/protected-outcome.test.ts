@@ -76,6 +76,8 @@ describe("the outcome of a write to a protected environment", () => {
       await shop.store(put("shared/ZONE"), put("late/ZONE"), put("late/OTHER"));
       await shop.store(define("dev/", { include: ["shared/", "late/"] }));
       await assertStopped(shop.store(remove("late/ZONE")), /ZONE would fall back/);
+      const swapped = define("dev/", { include: ["late/", "shared/"] });
+      await assertStopped(shop.store(swapped), /ZONE would fall back/);
     });
 
     it("is unchanged if the overridden default goes", async () => {
@@ -99,7 +101,7 @@ describe("the outcome of a write to a protected environment", () => {
       const request = { keyId, force: true };
       await assertStopped(shop.call("ScheduleKeyDeletion", request), /TOKEN would lose its key/);
       await shop.call("DisableKey", { keyId });
-      await assertStopped(shop.call("ScheduleKeyDeletion", request), /cannot be checked now/);
+      await assertStopped(shop.call("ScheduleKeyDeletion", request), /would lose its key/);
       await shop.call("ScheduleKeyDeletion", { ...request, overrideProtection: true });
     });
 
@@ -111,6 +113,14 @@ describe("the outcome of a write to a protected environment", () => {
 
     it("is a loss if the alias that a secret has chosen is deleted", async () => {
       await assertStopped(shop.call("DeleteAlias", { aliasName: "alias/dev" }), /lose its key/);
+    });
+
+    it("is a loss if the key of the next value is deleted after it was disabled", async () => {
+      const targetKeyId = await createKey();
+      await shop.call("UpdateAlias", { aliasName: "alias/dev", targetKeyId });
+      await shop.call("DisableKey", { keyId: targetKeyId });
+      const deletion = shop.call("ScheduleKeyDeletion", { keyId: targetKeyId, force: true });
+      await assertStopped(deletion, /would lose its key/);
     });
 
     it("is a lock-out if the alias moves to a key that a reader may not use", async () => {
@@ -229,6 +239,7 @@ describe("the outcome of a write to a protected environment", () => {
         beforeEach(async () => {
           keyId = await createKey("alias/dev");
           await shop.store(put(name, '{"user":"app"}', { kmsKeyId: "alias/dev" }));
+          await shop.store(put("shared/UNUSED", "text", { kmsKeyId: keyId }), put("dev/UNUSED"));
           await shop.store(put("dev/FLAGS", '{"beta":true}'), put("keys/MAIL"), put("dev/OLD"));
           await force(remove("dev/OLD"));
           await shop.call("DisableKey", { keyId });
@@ -240,11 +251,33 @@ describe("the outcome of a write to a protected environment", () => {
             define("dev/", { include: ["shared/"] }),
             put("dev/KEY", "{{ holdfast:./HOST }}"),
             put("dev/FLAGS", "{}"),
+            put("dev/KEY", '{"now":"json"}'),
+            put("dev/NEW"),
           ]) {
-            await assertStopped(shop.store(change), /could stop it: it cannot be checked now/);
+            await assertStopped(
+              shop.store(change),
+              /could stop it: a key that it needs is disabled/,
+            );
           }
-          await assertStopped(rotate("dev/FLAGS"), /cannot be checked now/);
+          await assertStopped(rotate("dev/FLAGS"), /write cannot be checked/);
           await force(remove("keys/MAIL"));
+        });
+
+        it("is unknown for a tag, which is said on request", async () => {
+          const request = { secretId: "dev/KEY", tags: [{ key: "team", value: "web" }] };
+          const asking = shop.call("TagResource", { ...request, rejectBreaks: true });
+          await assertRefused(asking, "environments_broken");
+          await shop.call("TagResource", request);
+        });
+
+        it("is unknown for the deletion of the key that only the present value is under", async () => {
+          await shop.call("UpdateAlias", {
+            aliasName: "alias/dev",
+            targetKeyId: await createKey(),
+          });
+          await force(remove("shared/UNUSED"));
+          const deletion = shop.call("ScheduleKeyDeletion", { keyId, force: true });
+          await assertStopped(deletion, /write cannot be checked/);
         });
 
         it("is a repair for a plain value, a restore and a move to a working key", async () => {

@@ -14,6 +14,7 @@ import { assertRefused } from "../../core/services/service-node.ts";
 import { isTooNewFor } from "../../../src/features/replication/definition-level.ts";
 import { regionCheck } from "../../../src/features/replication/region-support.ts";
 import { duringListing, definitionTags } from "./shop.ts";
+import { randomUUID } from "node:crypto";
 
 const request = { name: "app/", isProtected: true };
 const deletion = { secretId: "app/KEY" };
@@ -164,7 +165,7 @@ describe("an explicit replica in a protected environment", () => {
     for (const name of ["app/KEY", "app/.environment"]) {
       await assert.rejects(
         unreplicate(name),
-        /eu-west-1 serves it too, and would lose the replica/,
+        /also served in eu-west-1, which would lose its replica/,
       );
     }
     await unreplicate("app/ALONE", true);
@@ -174,5 +175,33 @@ describe("an explicit replica in a protected environment", () => {
     await unreplicate("unused");
     await unreplicate("app/.environment", true);
     await unreplicate("app/KEY");
+  });
+});
+
+describe("a reference to a leased login in a protected environment", () => {
+  it("may name only a key that this login has", async () => {
+    const regions = await ProtectedFleet.open();
+    const { america } = regions;
+    const login = {
+      engine: "postgres",
+      host: "127.0.0.1",
+      username: "root",
+      password: "p",
+      dbname: "d",
+    };
+    const superuser = await regions.create("root", { secretString: JSON.stringify(login) });
+    await america.call("CreateLeasedSecret", { name: "app/db", superuser, databaseRole: "app" });
+    await regions.create("app/URL", { secretString: "{{holdfast:./db#username}}" });
+    await regions.create("app/.environment", { secretString: "{}", tags: definitionTags });
+    await america.call("SetEnvironmentProtection", request);
+    const referTo = (key: string) =>
+      america.call("PutSecretValue", {
+        secretId: "app/URL",
+        secretString: `{{holdfast:./db#${key}}}`,
+        clientRequestToken: randomUUID(),
+      });
+
+    await referTo("dbname");
+    await assertRefused(referTo("sslrootcert"), "environment_protected");
   });
 });

@@ -59,7 +59,9 @@ async function addGrantHolder(): Promise<void> {
 }
 
 async function addLeasedVariable(): Promise<void> {
-  await shop.store(put("root", '{"host":"127.0.0.1"}'), put("dev/leased"));
+  await shop.store(put("root", '{"host":"127.0.0.1"}'));
+  const masterarn = shop.group.view.secret("root")?.arn;
+  await shop.store(put("dev/leased", JSON.stringify({ masterarn })));
   // The tag makes it a leased secret, without a database.
   const record = {
     ...(shop.group.view.secret("dev/leased") ?? assert.fail()),
@@ -357,7 +359,7 @@ describe("a protected environment", () => {
     const keyId = (await shop.call("CreateKey", {})).keyMetadata?.keyId;
     await shop.store(put("dev/mail", "{}", { kmsKeyId: String(keyId) }));
     await shop.call("DisableKey", { keyId });
-    assert.ok((await auditOf({ changes: [put("dev/NEW")] })).protection?.isProtectionUnchecked);
+    assert.ok((await auditOf({ changes: [put("dev/KEY")] })).protection?.isProtectionUnchecked);
   });
 
   it("rejects the removal of a guarded name, which a project file may allow", async () => {

@@ -167,7 +167,7 @@ function describeOmitted({
     ),
     ...countRow(
       unchecked,
-      "may also change or stop working: not checked, because the change affects too much to check at once",
+      "may also change or stop working: not checked, because it cannot be evaluated now or the change affects too much",
       "change",
     ),
   ];
