@@ -139,10 +139,13 @@ async function findNewProblems(
     return { read: [], run: [], protection: [] };
   }
   const before = await inspect(batch.before, target, purpose);
-  const protection = (await rules?.findProblems(target, before, after)) ?? [];
+  // If only `run` can read the environment now, as with a leased login, only its readers can lose.
+  const isOnlyForRun = [...before.read.keys()].some((key) => !before.run.has(key));
+  const isLoss = (key: string): boolean => !rules || !isOnlyForRun || after.run.has(key);
+  const read = new Map([...subtract(after.read, before.read)].filter(([key]) => isLoss(key)));
+  const protection = (await rules?.findProblems(target, { before, after }, read.size > 0)) ?? [];
   // The environment could not be evaluated before, so its old problems would all look new.
   if (rules && before.graph === undefined) return { read: [], run: [], protection };
-  const read = subtract(after.read, before.read);
   const newForRun = subtract(after.run, before.run);
   const run = subtract(newForRun, read);
   return { read: [...read.values()], run: [...run.values()], protection };

@@ -9,21 +9,16 @@ import { supports } from "../../core/machine/feature-level.ts";
 import type { Handler } from "../../core/services/operation-call.ts";
 import {
   isMet,
-  listing,
   toList,
   type CallerInState,
   type PartialRequest,
   type Requirements,
 } from "../../core/services/requirements.ts";
 import { readThroughCache } from "./cached-reads.ts";
-import {
-  findDefinition,
-  maySeeDefinition,
-  toReadEnvironment,
-  toSeeDefinition,
-} from "./definitions.ts";
+import { toReadEnvironment, toSeeDefinition } from "./definitions.ts";
 import type { Target } from "./snapshot.ts";
 import { Views } from "./views.ts";
+import { fallsBackOnFolders } from "./readers.ts";
 
 /**
  * Chooses between the request's `name` and its `folders`. A client that does not know whether
@@ -35,17 +30,7 @@ function chooseTarget(
 ): Target {
   if (name === undefined) return folders;
   if (folders.length === 0) return name;
-  const sources = findDefinition(call, name)?.definition?.sources;
-  if (sources === undefined) return folders;
-  if (maySeeDefinition(call, name)) return name;
-
-  // The caller may not see the definition. A definition without sources adds no variables, so the
-  // caller may go on reading the plain folder, unless a policy denies the environment's ARN.
-  const onEnvironmentArn = toReadEnvironment(call, name).slice(1);
-  if (sources.length === 0 && view === "sources" && isMet(call, onEnvironmentArn)) return folders;
-  // Choosing `name` now leads to a denial, which reveals that the definition exists. Only a caller
-  // who may list all secrets may learn that.
-  return isMet(call, [listing]) ? name : folders;
+  return fallsBackOnFolders(call, name, view) ? folders : name;
 }
 
 export const toGetEnvironment: Requirements<"GetEnvironment"> = (scope, request) => {

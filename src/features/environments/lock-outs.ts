@@ -22,11 +22,11 @@ import { predicting } from "../../core/services/prediction/predict.ts";
 import { isMet, type CallerInState } from "../../core/services/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { ownFolder, hasDefinition } from "./snapshot.ts";
-import { isDescribable, type Version } from "./sources.ts";
+import { type Version } from "./sources.ts";
 import { type Graph, findVisible } from "./graph.ts";
 import type { LockedOutReader } from "./shared/affected-environments.ts";
 import { knownCallers, type CallersAround } from "../../core/services/prediction/known-callers.ts";
-import { readsPlainFolder, toBeginRead, toBeReader, toReadVersion } from "./readers.ts";
+import { toBeginRead, toBeReader, toReadVersion, toFind } from "./readers.ts";
 import { chosenKey, keyUse } from "../../core/services/keys/key-use.ts";
 import { keyIdOf } from "../../core/secrets/data-keys.ts";
 
@@ -232,7 +232,7 @@ function meetsNeed(
   { kind, name, version }: ReaderNeed,
 ): boolean {
   if (kind === "definition") return isMet(call, toBeginRead(call, snapshot));
-  if (kind === "value") return isMet(call, toReadVersion(call, name, version));
+  if (kind === "value") return isMet(call, toReadVersion(call, snapshot, name, version));
   const secret = call.deps.group.view.secret(name);
   const key = chosenKey(call, secret?.kmsKeyId);
   return secret === undefined || isMet(call, keyUse(call, key, ["Decrypt"], { arn: secret.arn }));
@@ -240,18 +240,18 @@ function meetsNeed(
 
 /**
  * A plain folder is read as far as the reader can see it. Someone who may read only `shared/prod/`
- * does not see a new `shared/HOST`, and gets the same variables as before.
+ * does not see a new `shared/HOST`, and gets the same variables as before, unless one of those
+ * refers to the new secret.
  */
 function isLeftOut(
   call: CallerInState,
-  { before, after: { snapshot } }: Readonly<Record<"before" | "after", Graph>>,
+  { before, after }: Readonly<Record<"before" | "after", Graph>>,
   { kind, name }: ReaderNeed,
 ): boolean {
-  if (kind === "definition" || !name.startsWith(ownFolder(snapshot).prefix)) return false;
-  const secret = call.deps.group.view.secret(name);
-  if (secret === undefined || !readsPlainFolder(call, snapshot)) return false;
+  if (kind === "definition" || isMet(call, toFind(call, after.snapshot, name))) return false;
   const wasNeeded = [...before.links.values()].some((each) => each.name === name);
-  return !wasNeeded && !isDescribable(call, secret);
+  const targets = [...after.links.values()].flatMap(({ refersTo }) => [...refersTo]);
+  return !wasNeeded && !targets.some((id) => after.links.get(id)?.name === name);
 }
 
 /**

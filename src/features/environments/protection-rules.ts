@@ -56,15 +56,16 @@ export class ProtectionRules {
     this.#visibleCallers = knownCallers(call);
   }
 
+  /** `isStopped` says that the write has already been found to stop the server's read. */
   async findProblems(
     target: Target,
-    before: Inspection,
-    after: Inspection,
+    { before, after }: Readonly<Record<"before" | "after", Inspection>>,
+    isStopped: boolean,
   ): Promise<readonly ProtectionProblem[]> {
     if (!this.#batch.after.has(target)) return [problem("it would no longer be an environment")];
     const home = foldersNamedBy(target).join();
     const later = findLaterLosses(this.#batch, home, before.graph, after.graph);
-    const problems = [...later, ...(await this.#compare(before, after))];
+    const problems = [...later, ...(await this.#compare(before, after, isStopped))];
     if (before.obstacle === undefined) return problems;
     this.isIncomplete = true;
     if (problems.length > 0 || isRepair(this.#batch, home)) return problems;
@@ -72,11 +73,15 @@ export class ProtectionRules {
     return [{ ...problem(message), isUncertain: true }];
   }
 
-  async #compare(before: Inspection, after: Inspection): Promise<readonly ProtectionProblem[]> {
+  async #compare(
+    before: Inspection,
+    after: Inspection,
+    isStopped: boolean,
+  ): Promise<readonly ProtectionProblem[]> {
     if (before.graph === undefined || after.graph === undefined) return [];
     const removed = findRemoved(before, before.graph, after.graph);
     // A reference that does not resolve is already reported, and sharing its target would not help.
-    if ([...after.read.keys()].some((name) => !before.read.has(name))) return removed;
+    if (isStopped) return removed;
     const undeclared = findUndeclared(before.graph);
     if ([...findUndeclared(after.graph)].some((name) => !undeclared.has(name))) {
       return [

@@ -2,8 +2,8 @@
 // all use this one definition, which follows the real reads:
 //
 // - GetSecretValue of the folder, and GetEnvironment, need the right to see the definition.
-// - `holdfast run` falls back on the plain folder if the definition has no sources, or if there is
-//   none. That needs the right to list secrets instead.
+// - `holdfast run` may fall back on the plain folder. The caller must then be able to list its
+//   secrets, and gets no inherited variable.
 // - Either way, the caller must be able to read every secret that a variable needs.
 //
 // There is one exception. While all variables of `shop/prod/` are inherited, a real read also
@@ -15,11 +15,18 @@ import {
   toList,
   type CallerInState,
   type Permission,
+  listing,
+  isMet,
 } from "../../core/services/requirements.ts";
 import { secretResource } from "../../core/services/secrets/requirements.ts";
-import { maySeeDefinition, toReadEnvironment } from "./definitions.ts";
+import {
+  maySeeDefinition,
+  toReadEnvironment,
+  findDefinition,
+  toSeeDefinition,
+} from "./definitions.ts";
 import type { Link } from "./resolution.ts";
-import { ownFolder, type Snapshot } from "./snapshot.ts";
+import { ownFolder, type Snapshot, hasDefinition } from "./snapshot.ts";
 import { toRead, type Version } from "./sources.ts";
 
 /** Describes what a read of an environment decrypts. */
@@ -36,33 +43,67 @@ export function* toBeReader(
   const { prefix: home, members } = ownFolder(snapshot);
   const needed = new Set(Array.from(links.values(), ({ name }) => name));
   if (!members.some(({ name }) => needed.has(name))) yield toReadName(call, definitionName(home));
-  for (const { name, reference } of links.values()) yield* toReadVersion(call, name, reference);
+  for (const { name, reference } of links.values()) {
+    yield* toReadVersion(call, snapshot, name, reference);
+  }
 }
 
 /** Returns what a read needs before it reaches the first value. */
 export function toBeginRead(call: CallerInState, snapshot: Snapshot): readonly Permission[] {
-  const { prefix, definedBy } = ownFolder(snapshot);
-  if (definedBy === undefined) return [toList(call)];
-  const permissions = toReadEnvironment(call, prefix);
-  // A Deny of the environment's own ARN also stops a read of the plain folder.
-  return readsPlainFolder(call, snapshot) ? [toList(call), ...permissions.slice(1)] : permissions;
+  if (readsPlainFolder(call, snapshot)) return [toList(call)];
+  return toReadEnvironment(call, ownFolder(snapshot).prefix);
 }
 
-/** Returns whether the caller's read ignores the definition, and lists the folder. */
+/** Returns whether the caller's `run` ignores the definition, and lists the folder. */
 export function readsPlainFolder(call: CallerInState, snapshot: Snapshot): boolean {
-  const { prefix, definedBy } = ownFolder(snapshot);
-  if (definedBy === undefined) return true;
-  return definedBy.definition?.sources.length === 0 && !maySeeDefinition(call, prefix);
+  return (
+    !hasDefinition(snapshot) || fallsBackOnFolders(call, ownFolder(snapshot).prefix, "sources")
+  );
+}
+
+/** Decides a request to GetEnvironment that names both an environment and a list of folders. */
+export function fallsBackOnFolders(
+  call: CallerInState,
+  name: string,
+  view: string | undefined,
+): boolean {
+  const sources = findDefinition(call, name)?.definition?.sources;
+  if (sources === undefined) return true;
+  if (maySeeDefinition(call, name)) return false;
+
+  // The caller may not see the definition. A definition without sources adds no variables, so the
+  // caller may go on reading the plain folder, unless a policy denies the environment's ARN.
+  const onEnvironmentArn = toReadEnvironment(call, name).slice(1);
+  if (sources.length === 0 && view === "sources" && isMet(call, onEnvironmentArn)) return true;
+  // Reading the environment now leads to a denial, which reveals that the definition exists. Only
+  // a caller who may list all secrets may learn that.
+  return !isMet(call, [listing]);
 }
 
 /** The secret need not exist. */
 export function toReadVersion(
   call: CallerInState,
+  snapshot: Snapshot,
   name: string,
   version: Version,
 ): readonly Permission[] {
   const secret = call.deps.group.view.secret(name);
-  return secret ? toRead(call, secret, version, name) : [toReadName(call, name)];
+  if (secret === undefined) return [toReadName(call, name)];
+  return [...toFind(call, snapshot, name), ...toRead(call, secret, version, name)];
+}
+
+/** Returns what the caller needs for its read to come across a secret of the folders at all. */
+export function toFind(
+  call: CallerInState,
+  snapshot: Snapshot,
+  name: string,
+): readonly Permission[] {
+  if (!snapshot.contains(name) || !readsPlainFolder(call, snapshot)) return [];
+  const { prefix } = ownFolder(snapshot);
+  if (hasDefinition(snapshot) && !name.startsWith(prefix)) return [toSeeDefinition(call, prefix)];
+  if (isMet(call, [listing])) return [];
+  const context = { secretId: name };
+  return [own({ operation: "DescribeSecret", context }, secretResource(call, context))];
 }
 
 /** Leaves out the key, because a reader of an environment needs no right on its definition's. */

@@ -178,10 +178,14 @@ export class Views {
     const used = [...this.#snapshot.used.values()].flatMap((each) =>
       each && sources.current(each) ? this.#describeSecret(each, sources) : [],
     );
+    // The client reads a leased secret itself, and must know of it to follow a relative reference.
+    const isNamed = (secret: SecretRecord): boolean =>
+      this.#isVisible(secret) ||
+      (this.#isDefined && !hasStoredValue(secret) && sources.mayRead(secret));
     return this.#buildResponse({ used, ...lastChange }, (folder) => ({
       ...(!this.#isDefined && this.#markIfPartial(folder)),
       secrets: folder.members
-        .filter((each) => !each.deletion && (sources.current(each) ?? this.#isVisible(each)))
+        .filter((each) => !each.deletion && (sources.current(each) ?? isNamed(each)))
         .map((each) => this.#describeSecret(each, sources)),
     }));
   }

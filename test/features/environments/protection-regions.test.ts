@@ -202,6 +202,7 @@ describe("a reference to a leased login in a protected environment", () => {
       });
 
     await referTo("dbname");
+    await regions.create("app/SECOND", { secretString: "{{holdfast:./db#host}}" });
     await assertRefused(referTo("sslrootcert"), "environment_protected");
   });
 });
