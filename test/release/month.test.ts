@@ -109,7 +109,9 @@ describe("a month in a team's life", function () {
 
   chapter("they upgrade the standby, and move two environments into the server", async () => {
     await admin("cd mail; holdfast setup mail --yes", /Converted/);
-    await otto("holdfast region readiness", /mail\/prod/, 1);
+    await until("the standby has rejected the definition", () =>
+      otto("holdfast region readiness", /mail\/prod/, 1).then(Boolean, () => false),
+    );
     await company.upgrade(eu);
     await until("the standby has received the definition", () =>
       otto("holdfast region readiness").then(Boolean, () => false),
