@@ -36,6 +36,8 @@ export function servicesOn({
     sendToMember: raft.sendTo.bind(raft),
     keys,
     callCounts: new CallCounts(clock, () => `${nodeId}/${systemEntropy.uuid()}`),
+    // Each call copies this object with its operation. V8 is slow if a copy adds a property.
+    operation: undefined,
     accessNotes: new AccessNotes(clock, noteLimits(memoryPlan(configuration.memoryMiB))),
     trail,
     extensions,

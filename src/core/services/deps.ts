@@ -47,7 +47,7 @@ export interface ServiceDeps {
   /** Set while a request is only simulated: its denials are not recorded. */
   readonly isSimulated?: true;
   /** The operation that is being served. A job has none. */
-  readonly operation?: OperationName;
+  readonly operation?: OperationName | undefined;
   /** Set during a request that says how its writes are to be checked against environments. */
   readonly writeOptions?: WriteOptions | undefined;
   /** The state that `authorize` decides on. */
