@@ -145,7 +145,7 @@ export interface CommandTable {
   "key decrypt": [[Word?], "context", never];
   "key grant": [[Word?, Word?, Word?], never, never];
   "key revoke": [[Word?, Word?], never, never];
-  "key update": [[Word?], "description" | "tag" | "untag", never];
+  "key update": [[Word?], "description" | "tag" | "untag", "yes"];
   "key enable": [[Word?], never, never];
   "key disable": [[Word?], never, never];
   "key rotate": [[Word?], "every", "destroyRetired" | "force" | "never"];

@@ -1,3 +1,4 @@
+// Builds the error for a request's field that breaks a rule which its shape cannot express.
 import { refuseCall } from "./errors.ts";
 
 /** Returns the error for a request's field, in AWS's wording. `what` follows "Member must". */

@@ -143,7 +143,8 @@ async function findNewProblems(
   const isOnlyForRun = [...before.read.keys()].some((key) => !before.run.has(key));
   const isLoss = (key: string): boolean => !rules || !isOnlyForRun || after.run.has(key);
   const read = new Map([...subtract(after.read, before.read)].filter(([key]) => isLoss(key)));
-  const protection = (await rules?.findProblems(target, { before, after }, read.size > 0)) ?? [];
+  const protection =
+    (await rules?.findProblems(target, { before, after, isStopped: read.size > 0 })) ?? [];
   // The environment could not be evaluated before, so its old problems would all look new.
   if (rules && before.graph === undefined) return { read: [], run: [], protection };
   const newForRun = subtract(after.run, before.run);

@@ -34,6 +34,13 @@ export interface ProtectionProblem extends Problem {
   readonly isUncertain?: true;
 }
 
+interface Change {
+  readonly before: Inspection;
+  readonly after: Inspection;
+  /** The write has already been found to stop the server's read. */
+  readonly isStopped: boolean;
+}
+
 /** A time limit alone would let a harmful write pass whenever the machine is busy. */
 const minCallers = 1_000;
 const maxNamedReaders = 3;
@@ -56,16 +63,12 @@ export class ProtectionRules {
     this.#visibleCallers = knownCallers(call);
   }
 
-  /** `isStopped` says that the write has already been found to stop the server's read. */
-  async findProblems(
-    target: Target,
-    { before, after }: Readonly<Record<"before" | "after", Inspection>>,
-    isStopped: boolean,
-  ): Promise<readonly ProtectionProblem[]> {
+  async findProblems(target: Target, change: Change): Promise<readonly ProtectionProblem[]> {
+    const { before, after } = change;
     if (!this.#batch.after.has(target)) return [problem("it would no longer be an environment")];
     const home = foldersNamedBy(target).join();
     const later = findLaterLosses(this.#batch, home, before.graph, after.graph);
-    const problems = [...later, ...(await this.#compare(before, after, isStopped))];
+    const problems = [...later, ...(await this.#compare(change))];
     if (before.obstacle === undefined) return problems;
     this.isIncomplete = true;
     if (problems.length > 0 || isRepair(this.#batch, home)) return problems;
@@ -73,11 +76,7 @@ export class ProtectionRules {
     return [{ ...problem(message), isUncertain: true }];
   }
 
-  async #compare(
-    before: Inspection,
-    after: Inspection,
-    isStopped: boolean,
-  ): Promise<readonly ProtectionProblem[]> {
+  async #compare({ before, after, isStopped }: Change): Promise<readonly ProtectionProblem[]> {
     if (before.graph === undefined || after.graph === undefined) return [];
     const removed = findRemoved(before, before.graph, after.graph);
     // A reference that does not resolve is already reported, and sharing its target would not help.

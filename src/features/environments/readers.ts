@@ -55,7 +55,7 @@ export function toBeginRead(call: CallerInState, snapshot: Snapshot): readonly P
 }
 
 /** Returns whether the caller's `run` ignores the definition, and lists the folder. */
-export function readsPlainFolder(call: CallerInState, snapshot: Snapshot): boolean {
+function readsPlainFolder(call: CallerInState, snapshot: Snapshot): boolean {
   return (
     !hasDefinition(snapshot) || fallsBackOnFolders(call, ownFolder(snapshot).prefix, "sources")
   );

@@ -24,6 +24,7 @@ import { exemptOperations } from "../../contract/protection-exemptions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { findDependents, type DependentSecret } from "../../core/services/keys/key-dependents.ts";
+import type { SecretRotation } from "../../core/secrets/rotation.ts";
 
 export type SecretWrite = SecretCommand | ChangeSecrets;
 export type Write = SecretWrite | ChangeRecords | PlaceSecrets;
@@ -94,12 +95,8 @@ export function areExempt(view: StateView, steps: readonly Step[]): boolean {
  */
 export function isChecked(view: StateView, step: Step): boolean {
   switch (step.kind) {
-    case "change_rotation": {
-      // Only the choice of a rotation is checked.
-      const before = view.secret(step.name)?.rotation;
-      const isKept = before?.isEnabled === true && before.functionArn === step.rotation.functionArn;
-      return step.rotation.isEnabled && !isKept;
-    }
+    case "change_rotation":
+      return isChosen(step.rotation, view.secret(step.name)?.rotation);
     case "put_resource_policy":
     case "delete_resource_policy":
     case "backdate_secret":
@@ -124,6 +121,12 @@ export function isChecked(view: StateView, step: Step): boolean {
     case "accept_definition":
       return true;
   }
+}
+
+/** Returns whether a rotation is being enabled, or gets another function. */
+function isChosen(rotation: SecretRotation, before: SecretRotation | undefined): boolean {
+  const isKept = before?.isEnabled === true && before.functionArn === rotation.functionArn;
+  return rotation.isEnabled && !isKept;
 }
 
 function isBeingRotated(secret: SecretRecord | undefined, versionId: string | undefined): boolean {

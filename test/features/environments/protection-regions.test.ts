@@ -203,6 +203,7 @@ describe("a reference to a leased login in a protected environment", () => {
 
     await referTo("dbname");
     await regions.create("app/SECOND", { secretString: "{{holdfast:./db#host}}" });
-    await assertRefused(referTo("sslrootcert"), "environment_protected");
+    for (const key of ["user", "sslrootcert"])
+      await assertRefused(referTo(key), "environment_protected");
   });
 });

@@ -193,7 +193,7 @@ describe("a protected environment", () => {
   it("finds such a reader even if the machine stalls during the search", async () => {
     await share("keys/");
     await shop.user(unreadable("keys/"));
-    shop.beforeListingPrincipals(() => shop.clock.advance(2_100));
+    shop.stallReaderSearch();
     await assert.rejects(shop.batch({ changes: [toMail] }), /user\/\S+ could not read/);
   });
 
@@ -275,12 +275,6 @@ describe("a protected environment", () => {
     assert.equal((await auditOf({ changes: [remove("dev/BAD")] })).protection, undefined);
   });
 
-  it("rejects a key that a leased login lacks", async () => {
-    await addLeasedVariable();
-    await shop.store(put("dev/LOGIN", "{{holdfast:./leased#username}}"));
-    await assertStopped(shop.store(put("dev/LOGIN", "{{holdfast:./leased#user}}")));
-  });
-
   it("accepts a rotation's step that removes a key", async () => {
     const request = { secretId: "shared/DB", clientRequestToken: randomUUID() };
     const { versionId: removeFromVersionId } = await shop.call("GetSecretValue", {
@@ -351,7 +345,7 @@ describe("a protected environment", () => {
 
   it("audits a write as not checked if not every reader was tried", async () => {
     await shop.users(1_001);
-    shop.beforeListingPrincipals(() => shop.clock.advance(2_100));
+    shop.stallReaderSearch();
     assert.ok((await auditOf({ changes: [put("dev/NEW")] })).protection?.isProtectionUnchecked);
   });
 

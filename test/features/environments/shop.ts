@@ -79,14 +79,14 @@ export async function openShop() {
         }
       });
     },
-    /** Runs `happening` when the next search lists the principals. */
-    beforeListingPrincipals(happening: () => void): void {
+    /** Lets the time for a search of readers pass while the next one lists the principals. */
+    stallReaderSearch(): void {
       const { view } = node.group;
       const records = view.records.bind(view);
       view.records = (range) => {
         if (range.table !== recordTables.principal.name) return records(range);
         view.records = records;
-        happening();
+        node.clock.advance(2_100);
         return records(range);
       };
     },

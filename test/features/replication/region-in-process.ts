@@ -193,7 +193,7 @@ export class RegionInProcess {
         new RemotePrimaries(this.#wire).isPrimaryIn(this.group.view, region, secret),
       askAboutKeys: askAboutKeys(parts, this.#wire),
       // A test of mixed releases installs the real check.
-      requireSupport: async () => {},
+      requireSupport: () => Promise.resolve(),
     };
     extend(parts.extensions, { otherRegions });
     const requireLogin: RotationScheduler["logins"]["requireLogin"] = async (...asked) =>

@@ -21,17 +21,21 @@ import {
   required,
   unlessDenied,
   type Requirement,
-  type Requirements,
+  type Scope,
+  type PartialRequest,
 } from "../requirements.ts";
 import { secretResource } from "../secrets/requirements.ts";
 import { callersNamed } from "./callers.ts";
 
 /** What a caller needs to learn who has access to a secret. */
-export const toListAccess: Requirements<"ListSecretAccess"> = function* (scope, request) {
+export function* toListAccess(
+  scope: Scope,
+  request: PartialRequest<"ListSecretAccess">,
+): Generator<Requirement> {
   const resource = secretResource(scope, request);
   yield own(scope, resource);
   yield own({ ...scope, operation: "GetResourcePolicy" }, resource);
-};
+}
 
 interface Sight {
   readonly sees: (record: PrincipalRecord) => boolean;
