@@ -231,3 +231,8 @@ export function isBootstrapToken({ description }: { readonly description: string
 export function nameServiceToken({ name, folder }: ServiceToken): string {
   return `service token ${name} of ${folder}`;
 }
+
+/** What others are shown of the person behind a call. */
+export function displayName(principal: Principal): string {
+  return federatedPersonOf(principal)?.name ?? personOf(principal);
+}

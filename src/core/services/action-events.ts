@@ -4,9 +4,9 @@ import { actionQueue } from "../machine/action-events.ts";
 import type { Command } from "../machine/command.ts";
 import { supports } from "../machine/feature-level.ts";
 import { codecOf } from "../storage/codecs/record-table.ts";
-import { displayName } from "./access/holder-names.ts";
-import { webhookNames } from "./cluster/webhook-names.ts";
+import { webhookNames } from "./webhook-names.ts";
 import type { ProposingCall } from "./operation-call.ts";
+import { displayName } from "../access/principal.ts";
 
 export const actionEventCodec = codecOf(actionQueue, "ActionEvent");
 

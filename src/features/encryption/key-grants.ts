@@ -7,7 +7,7 @@ import { coversLevel } from "../../core/access/grant-policy.ts";
 import { keyPrefix } from "../../core/access/grant-scope.ts";
 import { mayDo } from "../../core/keys/key-states.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
-import { displayName, holderName, needHolder } from "../../core/services/access/holder-names.ts";
+import { holderName, needHolder } from "../../core/services/access/holder-names.ts";
 import { removeGrants } from "../../core/services/access/plan-entities.ts";
 import { unmatchedHolders } from "../../core/services/access/unmatched-names.ts";
 import { holdersNamed } from "../../core/services/authorization/grant-holders.ts";
@@ -23,6 +23,7 @@ import type { Grant } from "../../generated/record-types.ts";
 import { addGrant, grantView } from "../grants/api.ts";
 import { encryptionRequirements } from "./requirements.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
+import { displayName } from "../../core/access/principal.ts";
 
 export const putKeyGrant: Handler<"PutKeyGrant"> = async (call, request) => {
   const { deps, caller } = call;

@@ -30,13 +30,14 @@ import {
   stepOf,
 } from "../../core/services/access/request-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { displayName, needHolder } from "../../core/services/access/holder-names.ts";
+import { needHolder } from "../../core/services/access/holder-names.ts";
 import { HolderLimits } from "./holder-limits.ts";
 import { findMissingSources } from "./missing-sources.ts";
 import { alsoOpens } from "./shares.ts";
 import { requestedTerms } from "./targets.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
 import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
+import { displayName } from "../../core/access/principal.ts";
 
 const { approvalRules: table, accessRequest: requests } = recordTables;
 const maxFolders = 1_000;

@@ -28,7 +28,7 @@ import { remainingAccess } from "./remaining-access.ts";
 import { allTables, closeRequest, stepOf } from "../../core/services/access/request-records.ts";
 import { revokedPrefix, targetOf } from "./targets.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { displayName, holderName, needHolder } from "../../core/services/access/holder-names.ts";
+import { holderName, needHolder } from "../../core/services/access/holder-names.ts";
 import { findMissingSources } from "./missing-sources.ts";
 import { grantView } from "./list-grants.ts";
 import {
@@ -47,6 +47,7 @@ import {
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
 import { manageGrantOf } from "../../core/services/access/held-grants.ts";
+import { displayName } from "../../core/access/principal.ts";
 
 export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const { level, dryRun } = request;

@@ -4,7 +4,6 @@ import { Plaintext } from "../../base/plaintext.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import { overlaps } from "../../core/access/grant-scope.ts";
 import { mintAccessKey, mintToken } from "../../core/crypto/credential-text.ts";
-import { displayName } from "../../core/services/access/holder-names.ts";
 import {
   addAccessKey,
   addToken,
@@ -27,6 +26,7 @@ import {
 } from "./service-token-records.ts";
 import { ownGrantOf } from "../../core/services/access/held-grants.ts";
 import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
+import { displayName } from "../../core/access/principal.ts";
 
 interface NewCredential {
   /** These fields go into the response, and are never stored as they are. */

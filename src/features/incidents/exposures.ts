@@ -29,11 +29,10 @@ import {
 import { versionState, type Comparison } from "../../core/services/exposure/version-state.ts";
 import { otherLoginParts } from "../../core/services/exposure/earlier-logins.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { isBootstrapToken } from "../../core/access/principal.ts";
+import { isBootstrapToken, displayName } from "../../core/access/principal.ts";
 import { kindOf } from "../../core/services/extensions.ts";
 import { pendingRecordId, unrecordedValues } from "./record-stolen-values.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
-import { displayName } from "../../core/services/access/holder-names.ts";
 import { searchProposals } from "./proposed-values.ts";
 import { StolenRows } from "./stolen-rows.ts";
 import { listPossiblyUsedKeys, listUsedKeys, type UsedKey } from "../encryption/api.ts";

@@ -1,7 +1,7 @@
 // Offboard and Reinstate. Offboarding only revokes, so it is safe to repeat, and a region that is
 // cut off from the source of its identities may do it too.
 import { prefixText } from "../../core/access/grant-scope.ts";
-import { foldedAddress, personId } from "../../core/access/principal.ts";
+import { foldedAddress, personId, displayName } from "../../core/access/principal.ts";
 import type { AccessRequest } from "../../generated/record-types.ts";
 import { changeAccess } from "../../core/services/access/change-access.ts";
 import { removeCredential, removeGrants } from "../../core/services/access/plan-entities.ts";
@@ -38,7 +38,6 @@ import { leftBehind } from "./left-behind.ts";
 import { allRegions, isBehind, parseWho, type Who } from "../../core/services/prediction/who.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
-import { displayName } from "../../core/services/access/holder-names.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
 
 type Holdings = readonly { readonly kind: string; readonly name: string }[];

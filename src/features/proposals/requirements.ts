@@ -2,10 +2,14 @@
 // the proposal's secrets. Nothing here needs a value, so a listing decrypts nothing.
 import { compileGrant } from "../../core/access/grant-policy.ts";
 import type { AttachedPolicy } from "../../core/access/decide.ts";
-import { federatedPersonOf, personIdsOf, personOf } from "../../core/access/principal.ts";
+import {
+  federatedPersonOf,
+  personIdsOf,
+  personOf,
+  displayName,
+} from "../../core/access/principal.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { OperationOf } from "../../contract/operations.ts";
-import { displayName } from "../../core/services/access/holder-names.ts";
 import { provenAddresses } from "../../core/services/authorization/persons.ts";
 import {
   isMet,

@@ -19,7 +19,7 @@ import { isOnHold } from "../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { webhookTables } from "./tables.ts";
 import type { Scan, Condition } from "../../core/services/conditions.ts";
-import { webhookNames } from "../../core/services/cluster/webhook-names.ts";
+import { webhookNames } from "../../core/services/webhook-names.ts";
 import { listExpiries, type ExpiryScan } from "../../core/services/expiries.ts";
 import { announceExpiry } from "./expiries.ts";
 

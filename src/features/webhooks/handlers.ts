@@ -33,7 +33,7 @@ import {
   warningOf,
   withoutPeriod,
 } from "../../contract/health/finding.ts";
-import { namesId } from "../../core/services/cluster/webhook-names.ts";
+import { namesId } from "../../core/services/webhook-names.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const { webhook: table, webhookNames } = recordTables;

@@ -11,12 +11,12 @@ import { toSeeEvent } from "../../core/services/secrets/requirements.ts";
 import { overlaps } from "../../core/access/grant-scope.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { WebhookEvent } from "../../core/services/conditions.ts";
-import { webhookNames } from "../../core/services/cluster/webhook-names.ts";
-import { displayName } from "../../core/services/access/holder-names.ts";
+import { webhookNames } from "../../core/services/webhook-names.ts";
 import { applicationOf, webhookRequirements } from "./requirements.ts";
 import { regionRequirements } from "../replication/api.ts";
 import { maySeeDefinition, findReachedEnvironments } from "../environments/api.ts";
 import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
+import { displayName } from "../../core/access/principal.ts";
 
 export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[] {
   return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);

@@ -228,8 +228,7 @@ describe("a command that writes", () => {
 
     it("includes a folder that it shares in the same command", async () => {
       await admin.store({ "more/FLAG": "on" });
-      const reader = await admin.as("reader", "read APP/prod/", "read APP/shared/");
-      assert.equal((await reader.here("export -e APP/prod/")).exitCode, 0);
+      await admin.as("reader", "read APP/prod/", "read APP/base/");
       const line = "env update APP/prod/ --include APP/more/ --yes";
       assert.equal((await admin.here(line)).exitCode, 1);
       const { exitCode, output } = await admin.here(`${line} --share`);

@@ -14,7 +14,7 @@ import { administrator, callerOf } from "../../core/services/service-node.ts";
 import { WebhookReceiver } from "../../support/webhook-receiver.ts";
 import { until } from "../../support/waiting.ts";
 import { later, systemClock } from "../../../src/base/clock.ts";
-import { webhookNames } from "../../../src/core/services/cluster/webhook-names.ts";
+import { webhookNames } from "../../../src/core/services/webhook-names.ts";
 import { RegionInProcess } from "../replication/region-in-process.ts";
 
 let regions: ProtectedFleet;

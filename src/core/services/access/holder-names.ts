@@ -3,12 +3,7 @@ import type { CallerInState } from "../requirements.ts";
 import { type EntityName, entityNamed, notFound, entityId } from "../entity-names.ts";
 import { providerOfHolder, granteeNamed } from "../authorization/grant-holders.ts";
 import type { GrantHolder } from "../../../generated/record-types.ts";
-import {
-  foldedAddress,
-  type Principal,
-  federatedPersonOf,
-  personOf,
-} from "../../access/principal.ts";
+import { foldedAddress } from "../../access/principal.ts";
 import type { RecordReader } from "../../storage/codecs/record-table.ts";
 import { invalid } from "../../../contract/errors/invalid.ts";
 
@@ -38,9 +33,4 @@ export function holderName(call: Deps, text: string): string {
   const entity = entityOfHolder(call, text);
   if (entity.kind !== "provider") return entityId(entity);
   return text.replace(/(?<=^[^:]+:person\/).*/s, foldedAddress);
-}
-
-/** What others are shown of the person behind a call. */
-export function displayName(principal: Principal): string {
-  return federatedPersonOf(principal)?.name ?? personOf(principal);
 }

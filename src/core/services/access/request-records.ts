@@ -1,6 +1,6 @@
 // The records of access requests, and their states. An ordinary request and its grant are shared
 // with other regions. Break-glass stays in its region, so it works while that one is cut off.
-import { personIdsOf } from "../../access/principal.ts";
+import { personIdsOf, displayName } from "../../access/principal.ts";
 import type { AccessRequest, AccessRequestStep } from "../../../generated/record-types.ts";
 import { dayMs } from "../../secrets/limits.ts";
 import type { RecordReader } from "../../storage/codecs/record-table.ts";
@@ -9,7 +9,6 @@ import { rulesFor } from "../authorization/grant-holders.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { CallerInState } from "../requirements.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
-import { displayName } from "./holder-names.ts";
 
 const shared = { requests: recordTables.accessRequest, grants: recordTables.grants };
 const regional = {

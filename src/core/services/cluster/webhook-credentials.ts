@@ -7,7 +7,7 @@ import type { Webhook } from "../../../generated/record-types.ts";
 import { readRecord } from "../../storage/codecs/record-table.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 import { requireKeyring, type ServiceDeps } from "../deps.ts";
-import { webhookNames } from "./webhook-names.ts";
+import { webhookNames } from "../webhook-names.ts";
 
 interface Credentials {
   readonly url: string;

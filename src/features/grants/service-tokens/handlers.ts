@@ -5,7 +5,6 @@ import { epochMs, optionalTime } from "../../../base/ids.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { OperationOf, ResponseOf } from "../../../contract/operations.ts";
 import { changeShared } from "../../../core/services/access/change-access.ts";
-import { displayName } from "../../../core/services/access/holder-names.ts";
 import {
   noteOwnersInUse,
   requireOwnersSupported,
@@ -41,6 +40,7 @@ import { defaultLevel } from "./requirements.ts";
 import { invalid } from "../../../contract/errors/invalid.ts";
 import { ownGrantOf } from "../../../core/services/access/held-grants.ts";
 import { mayOnFolder } from "../../../core/services/access/folder-resource.ts";
+import { displayName } from "../../../core/access/principal.ts";
 
 type Description = NonNullable<ResponseOf<"CreateServiceToken">["serviceToken"]>;
 

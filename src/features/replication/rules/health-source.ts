@@ -11,7 +11,7 @@ import {
 import { regionChecks } from "../../../contract/health/checks.ts";
 import type { Evidence } from "../../../core/services/extensions.ts";
 import { signingKeyDigests } from "../../../core/services/cluster/webhook-credentials.ts";
-import { webhookNames } from "../../../core/services/cluster/webhook-names.ts";
+import { webhookNames } from "../../../core/services/webhook-names.ts";
 
 type Call = Omit<OperationCall, "keyring">;
 
