@@ -277,7 +277,7 @@ function simulateShare(
   if (!policy) return undefined;
   const authorize: Authorize = (requester, action, resource) =>
     deps.authorize(
-      { ...requester, review: { grant: { name: "share", policy } } },
+      { ...requester, review: { grant: { name: "share", policy }, isShare: true } },
       action,
       resource,
     );

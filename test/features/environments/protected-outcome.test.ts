@@ -11,6 +11,7 @@ import { allow, deny } from "../replication/protected-fleet.ts";
 import { define, definitionTags, denyOn, openShop, put, times, type Shop } from "./shop.ts";
 import { requireKeyring } from "../../../src/core/services/deps.ts";
 import { checkPlannedWrite } from "../../../src/features/environments/check-batch.ts";
+import { isChecked } from "../../../src/features/environments/write-steps.ts";
 
 let shop: Shop;
 
@@ -105,6 +106,16 @@ describe("the outcome of a write to a protected environment", () => {
       await shop.call("ScheduleKeyDeletion", { ...request, overrideProtection: true });
     });
 
+    it("is a loss for every environment that has a value under the deleted key", async () => {
+      await shop.store(put("shared/TOKEN2", "text", { kmsKeyId: "alias/dev" }));
+      await shop.store(define("other/", { include: ["shared/"] }));
+      await protect("other/");
+      await shop.call("UpdateAlias", { aliasName: "alias/dev", targetKeyId: await createKey() });
+
+      const deletion = shop.call("ScheduleKeyDeletion", { keyId, force: true });
+      await assertStopped(deletion, /is protected.*is protected/);
+    });
+
     it("is no loss if another key or alias is deleted", async () => {
       await shop.call("CreateAlias", { aliasName: "alias/spare", targetKeyId: keyId });
       await shop.call("DeleteAlias", { aliasName: "alias/spare" });
@@ -188,6 +199,11 @@ describe("the outcome of a write to a protected environment", () => {
       await shop.store(put("dev/db", '{"user":"app"}'));
       await rotate("dev/db", { overrideProtection: true, rotateImmediately: false });
       await shop.store(put("dev/NEW"));
+
+      const { view } = shop.group;
+      const rotation = view.secret("dev/db")?.rotation ?? assert.fail();
+      const step = { kind: "change_rotation", name: "dev/db", rotation };
+      assert.equal(isChecked(view, step as never), false);
     });
   });
 
@@ -366,6 +382,12 @@ describe("a reader of a protected environment", () => {
     await shop.call("PutResourcePolicy", { secretId: "solo/KEY", resourcePolicy });
     await addReader("anyone");
     assert.deepEqual(await listReaders("solo/KEY"), ["user/anyone"]);
+  });
+
+  it("may be a service token that a share would let in again", async () => {
+    await shop.call("CreateServiceToken", { prefix: secretId, name: "deploy" });
+    const including = shop.store(define(secretId, { include: ["shared/"] }));
+    await assertStopped(including, /not shared with its readers .*shares it/);
   });
 
   it("does not need a share for a source that every reader may read", async () => {

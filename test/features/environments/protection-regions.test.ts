@@ -1,6 +1,6 @@
 // Protection in several regions.
 import assert from "node:assert/strict";
-import { from, ProtectedFleet, to } from "../replication/protected-fleet.ts";
+import { from, ProtectedFleet, to, allow } from "../replication/protected-fleet.ts";
 import {
   failOver,
   failOverAndBack,
@@ -179,7 +179,7 @@ describe("an explicit replica in a protected environment", () => {
 });
 
 describe("a reference to a leased login in a protected environment", () => {
-  it("may name only a key that this login has", async () => {
+  it("can be followed by a mere reader, and may name only a key that this login has", async () => {
     const regions = await ProtectedFleet.open();
     const { america } = regions;
     const login = {
@@ -201,9 +201,14 @@ describe("a reference to a leased login in a protected environment", () => {
         clientRequestToken: randomUUID(),
       });
 
+    const reader = await regions.user("api", allow("secretsmanager:GetSecretValue"));
+    const read = await america.call("GetEnvironment", { name: "app/", view: "sources" }, reader);
+    assert.ok(read.folders?.[0]?.secrets?.some(({ name }) => name === "app/db"));
+
     await referTo("dbname");
     await regions.create("app/SECOND", { secretString: "{{holdfast:./db#host}}" });
-    for (const key of ["user", "sslrootcert"])
+    for (const key of ["user", "sslrootcert"]) {
       await assertRefused(referTo(key), "environment_protected");
+    }
   });
 });

@@ -41,8 +41,13 @@ export interface Requester extends Pick<
   /** Do not record a denial; the caller gets no decision ID. */
   readonly silent?: true | undefined;
   readonly simulation?: Simulation | undefined;
-  /** Set while a proposal is planned. `grant` counts as one more identity policy. */
-  readonly review?: { readonly grant: AttachedPolicy | undefined } | undefined;
+  /**
+   * Set while a proposal is planned. `grant` counts as one more identity policy. A prediction sets
+   * `isShare` for a share that does not exist yet, which would also reach a service token.
+   */
+  readonly review?:
+    | { readonly grant: AttachedPolicy | undefined; readonly isShare?: true }
+    | undefined;
 }
 
 /** For TestAccess. */

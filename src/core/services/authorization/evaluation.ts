@@ -78,7 +78,8 @@ function evaluationIn(
     secret: resource && secretAttributesOf(resource, context, { here: state.region, region }),
   });
   const attached = isRepair(requester, action) ? undefined : policyOf(known, resource);
-  const { boundary, session, confinedTo } = effective;
+  const { boundary, session } = effective;
+  const confinedTo = withPlannedShare(effective.confinedTo, review);
   const identity = review?.grant ? [...effective.identity, review.grant] : effective.identity;
   const policies = { identity, boundary, session, confinedTo, resource: attached };
   return {
@@ -376,4 +377,11 @@ export function addressedRegion(
   if (regions.length === 0) return undefined;
   const region = signedFor ?? secretRegionIn(secretId ?? "");
   return regions.find((each) => each === region);
+}
+
+function withPlannedShare(
+  confinedTo: readonly AttachedPolicy[] | undefined,
+  review: Requester["review"],
+): readonly AttachedPolicy[] | undefined {
+  return confinedTo && review?.isShare && review.grant ? [...confinedTo, review.grant] : confinedTo;
 }

@@ -9,7 +9,8 @@ import { seekTeamFaults } from "./seek-team-faults.ts";
 describe("authorization under random policies", () => {
   it("is predicted by TestAccess and CheckPermissions, for every kind of credential", async () => {
     const kinds = Object.keys(credentialKinds);
-    const casesEach = 600;
+    // A region gives 100 cases, and with few regions one strict policy decides the counts.
+    const casesEach = 1_200;
     const counts = await comparePredictions({ seed: 1, cases: casesEach * kinds.length });
 
     assert.deepEqual(Object.keys(counts), kinds);
