@@ -50,7 +50,9 @@ export class Coverage {
   /** Returns the period in which all logs are complete, or undefined if no record was read. */
   get period(): Readonly<Record<"From" | "Until", string>> | undefined {
     if (this.#oldest.size === 0) return undefined;
-    const starts = [...this.#oldest.values(), ...this.#gaps.map(({ untilDate }) => untilDate)];
+    // A standby that joined later has a shorter log, but no record of it is missing.
+    const oldest = Math.min(...this.#oldest.values());
+    const starts = [oldest, ...this.#gaps.map(({ untilDate }) => untilDate)];
     return { From: isoTime(Math.max(this.since, ...starts)), Until: isoTime(this.#startedAt) };
   }
 

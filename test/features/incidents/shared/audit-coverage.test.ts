@@ -23,6 +23,21 @@ describe("an archive in place of the audit log of a lost node", () => {
   });
 });
 
+describe("the period that a report covers", () => {
+  it("begins with the oldest region's log, unless records are missing", () => {
+    const coverage = new Coverage();
+    coverage.addPage("us", { oldestDate: 1_000, missingRecords: [] } as never);
+    coverage.addPage("eu", { oldestDate: 5_000, missingRecords: [] } as never);
+    assert.equal(coverage.period?.From, "1970-01-01T00:00:01.000Z");
+
+    coverage.addPage("eu", {
+      missingRecords: [{ reason: "retention", untilDate: 5_000 }],
+    } as never);
+
+    assert.equal(coverage.period.From, "1970-01-01T00:00:05.000Z");
+  });
+});
+
 describe("an archive that cannot be shown to be complete", () => {
   function gapsAfter(gap: object, ...areCutShort: boolean[]) {
     const coverage = new Coverage();
