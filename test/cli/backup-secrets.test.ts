@@ -83,7 +83,7 @@ describe("the backup commands", () => {
     await admin.access("CreatePrincipal", { principal: "user/alice" });
     const made = await admin.access("CreateToken", { principal: "user/alice" });
     aliceClient = new HoldfastClient({ ...reach, token: made.token ?? "" });
-    keyId = (await admin.keys.createKey({})).keyMetadata?.keyId ?? "";
+    keyId = (await admin.keys.createKey({ aliasName: "alias/pay" })).keyMetadata?.keyId ?? "";
     for (const name of ["db", "db2", "changed", "guarded"]) {
       const tags = [{ key: "team", value: "pay" }];
       await admin.createSecret({ name, kmsKeyId: keyId, tags, secretString: `old ${name}` });
@@ -320,7 +320,7 @@ describe("the backup commands", () => {
 
       await assert.rejects(
         shell(`echo no | ${command}`),
-        /1\. Create it under .*Nothing was changed/s,
+        /1\. Create it under .* with key alias\/pay .*Nothing was changed/s,
       );
       await assert.rejects(valueOf("db"), { code: "secret_not_found" });
       const { stdout, stderr } = await shell(`echo yes | ${command}`);

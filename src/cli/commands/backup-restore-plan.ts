@@ -9,6 +9,7 @@ import { allPages } from "../core/connection.ts";
 import { isCallError, UsageError } from "../core/errors.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Writer } from "../changes/writer.ts";
+import { findKey } from "./used-keys.ts";
 
 export interface RestoreStep {
   readonly description: string;
@@ -143,8 +144,9 @@ async function planRecreation(
     const own = userTags(settings.tags);
     const tags = own.length === 0 ? undefined : own;
     const where = secretRegionIn(arn) === secret.backup.region ? "its old" : "a new";
+    const keyName = kmsKeyId && ((await findKey(client, kmsKeyId))?.aliases[0] ?? kmsKeyId);
     steps.push({
-      description: `Create it under ${where} ARN, with ${settingsText({ kmsKeyId, tags })}`,
+      description: `Create it under ${where} ARN, with ${settingsText({ kmsKeyId: keyName, tags })}`,
       run: (writer) => writer.send("recreateSecret", { ...settings, name, arn, kmsKeyId, tags }),
     });
   }

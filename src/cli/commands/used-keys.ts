@@ -70,7 +70,10 @@ export async function confirmAliasChange(
 }
 
 /** The change itself reports a key that does not exist, or that the caller may not see. */
-async function findKey(client: HoldfastClient, keyId: string): Promise<KeyMetadata | undefined> {
+export async function findKey(
+  client: HoldfastClient,
+  keyId: string,
+): Promise<KeyMetadata | undefined> {
   try {
     return (await client.describeKey({ keyId })).keyMetadata;
   } catch (error) {

@@ -1,4 +1,6 @@
 // Derives the review from the stored batch, so that nobody can show one thing and apply another.
+import type { CallerInState } from "../../core/services/requirements.ts";
+import { nameVisibleKey } from "../../core/services/keys/name-visible-key.ts";
 import {
   concernsDefinition,
   definitionText,
@@ -154,7 +156,7 @@ class Reviewer {
 
   review(change: Change, wanted: "values" | "settings" | "names"): Reviewed {
     const { secret } = lookUpSecret(this.#call, change.name);
-    const notes = [...notesOnMetadata(this.#home, change, secret)];
+    const notes = [...notesOnMetadata(this.#call, this.#home, change, secret)];
     if (concernsDefinition(change.name)) return this.#definition(change, secret, notes);
     if (secret === undefined && !change.kmsKeyId && this.#around.hasOwnKeys === true) {
       notes.push(note("key", "It gets the default key, unlike other secrets of the folder."));
@@ -278,6 +280,7 @@ class Reviewer {
 }
 
 function* notesOnMetadata(
+  call: CallerInState,
   home: string,
   change: Change,
   secret: SecretRecord | undefined,
@@ -298,7 +301,9 @@ function* notesOnMetadata(
       mark !== autoMark || (secret !== undefined && markIn(secret.tags) === undefined);
     yield { kind: "mark", text, isWarning };
   }
-  if (kmsKeyId) yield note("key", `It is encrypted with the key ${kmsKeyId}.`);
+  if (kmsKeyId) {
+    yield note("key", `It is encrypted with the key ${nameVisibleKey(call, kmsKeyId)}.`);
+  }
   if (days !== undefined) yield note("restore", `It can be restored for ${days} days.`);
   if (secret !== undefined && hasValue) yield* notesOnReplacing(home, secret);
 }

@@ -94,7 +94,8 @@ describe("a cluster on hold", () => {
     const announced = { nodeId: nodeId("n1"), addresses, featureLevel: 13 };
     await node.group.propose({ kind: "announce_member", ...announced });
     const upkeep = new KeyJob(leading(node, timers));
-    const keyId = (await node.call("CreateKey", {})).keyMetadata?.keyId ?? "";
+    const { keyMetadata } = await node.call("CreateKey", { aliasName: "alias/old" });
+    const keyId = keyMetadata?.keyId ?? "";
     await node.call("ScheduleKeyDeletion", { keyId, pendingWindowInDays: 7 });
     const stateAfter = async (days: number) => {
       for (let day = 0; day < days; day += 1) {
@@ -106,7 +107,9 @@ describe("a cluster on hold", () => {
     putOnHold(node);
 
     assert.equal(await stateAfter(10), "PendingDeletion");
-    assert.deepEqual((await node.call("ResumeCluster", {})).keyDeletions, [keyId]);
+    const { keyDeletions, keyDeletionNames } = await node.call("ResumeCluster", {});
+    assert.deepEqual(keyDeletions, [keyId]);
+    assert.deepEqual(keyDeletionNames, ["alias/old"]);
     assert.equal(await stateAfter(6), "PendingDeletion");
     assert.equal(await stateAfter(3), "Destroyed");
     await upkeep.close();

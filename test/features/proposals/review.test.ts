@@ -45,6 +45,19 @@ describe("a proposed change", () => {
     assert.deepEqual(await kinds(t.dana), ["mark", "key", "guarded"]);
   });
 
+  it("names its key by the alias, to a reviewer who may see that key", async () => {
+    const { keyMetadata } = await t.node.call("CreateKey", { aliasName: "alias/own" });
+    const id = await propose(put("KEY", "x", { kmsKeyId: keyMetadata?.keyId }));
+    const note = async () => String((await reviewed(id))?.notes?.[0]?.text);
+    assert.doesNotMatch(await note(), /alias/);
+
+    await t.region.putPolicy("user/lee", [
+      { Effect: "Allow", Action: "kms:DescribeKey", Resource: "*" },
+    ]);
+
+    assert.equal(await note(), "It is encrypted with the key alias/own.");
+  });
+
   it("shows a setting without its secrets, and warns only of a mark that could reveal one", async () => {
     const tags = [{ key: "holdfast:plain", value: "auto" }];
     await t.node.call("ChangeSecrets", {

@@ -58,6 +58,7 @@ export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) 
     purges: await scheduled(call, "deletion", now),
     keyDeletionCount: pendingDeletion.length,
     keyDeletions: pendingDeletion.slice(0, maxNames).map(([, id]) => id),
+    keyDeletionNames: pendingDeletion.slice(0, maxNames).map(([key, id]) => key.aliases[0] ?? id),
     regions: regions.map(([, id]) => id),
     webhooks: (await allOf(view, recordTables.webhook)).map(([, id]) => id),
   };

@@ -2,8 +2,7 @@
 // and which secrets have not been returned or will not work in their original region.
 import { arnIn, regionOf } from "../../../base/arn.ts";
 import { RefusedError } from "../../../contract/errors/errors.ts";
-import { findKey, keySearch } from "../../../core/services/keys/find-key.ts";
-import { keyRequirements } from "../../../core/services/keys/requirements.ts";
+import { nameVisibleKey } from "../../../core/services/keys/name-visible-key.ts";
 import type { IdentityHome, Takeover } from "../../../generated/record-types.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
 import {
@@ -293,16 +292,9 @@ export class FailbackReview {
         .slice(0, maxNamed)
         .map(
           (id) =>
-            `The key ${this.#nameKey(id)} is not usable in ${region}, so its secrets cannot be read there. Enable it there, after ${quotedCommand("key restore")} if it is pending deletion.`,
+            `The key ${nameVisibleKey(this.#call, id)} is not usable in ${region}, so its secrets cannot be read there. Enable it there, after ${quotedCommand("key restore")} if it is pending deletion.`,
         ),
     ];
-  }
-
-  #nameKey(keyId: string): string {
-    const request = { keyId };
-    const maySee = isMet(this.#call, required(keyRequirements, this.#call, "DescribeKey", request));
-    const key = maySee ? findKey(keySearch(this.#call.deps), keyId) : undefined;
-    return key?.aliases[0] ?? keyId;
   }
 
   #noteFailure({ name, kmsKeyId }: SecretRecord, { region, failure }: RegionCopy): void {
@@ -310,7 +302,7 @@ export class FailbackReview {
     const isVisible = this.#isVisible(name);
     const fix =
       isVisible && kmsKeyId !== undefined && isDisabledKey(this.#call.deps, kmsKeyId)
-        ? `Enable its key ${this.#nameKey(kmsKeyId)} until it has moved`
+        ? `Enable its key ${nameVisibleKey(this.#call, kmsKeyId)} until it has moved`
         : `Fix the cause, which ${quotedCommand("region readiness", { to: region })} may name`;
     const cause = isVisible ? `${name}: ${failure}` : "a secret that you may not list.";
     this.#failures.push(
