@@ -36,7 +36,8 @@ const whoAmI = command(
   return { json: { ...json, ...own, ...lines } };
 });
 
-function describeGrant({ level, prefix, group: through, expiresDate }: OwnGrant): string {
+function describeGrant({ level, prefix, expiresDate, ...origin }: OwnGrant): string {
+  const through = origin.sharedWith ? `shared with ${origin.sharedWith}` : origin.group;
   return `${level} ${prefix}${until(expiresDate)}${through ? ` (${through})` : ""}`;
 }
 

@@ -63,6 +63,7 @@ describe("a person", () => {
     const session = await signIn("00u1");
     await t.grant(dana, "list", "shop/prod/");
     await t.grant("user/lee", "write", "shop/");
+    await t.grant("readers/shop/dev/", "read", "common/");
     const lapsing = { holder: dana, level: "read", prefix: "old/", durationSeconds: 60 } as const;
     await t.node.call("PutGrant", lapsing);
     t.node.clock.advance(61_000);
@@ -72,8 +73,13 @@ describe("a person", () => {
     assert.equal(access?.holder, dana);
     assert.deepEqual(access.groups, ["company:group/developers"]);
     assert.deepEqual(
-      access.grants?.map(({ level, prefix, group }) => [level, prefix, group]),
+      access.grants?.map(({ level, prefix, group, sharedWith }) => [
+        level,
+        prefix,
+        group ?? sharedWith,
+      ]),
       [
+        ["read", "common/", "shop/dev/"],
         ["read", "shop/dev/", "company:group/developers"],
         ["list", "shop/prod/", undefined],
       ],

@@ -1,8 +1,9 @@
 // What WhoAmI tells callers about their own groups, grants and session.
-import { optionalTime } from "../../../base/ids.ts";
+import { optionalTime, type EpochMs } from "../../../base/ids.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
 import { keyOf, prefixText } from "../../access/grant-scope.ts";
 import type { Principal } from "../../access/principal.ts";
+import { effectivePolicies } from "../authorization/effective-policies.ts";
 import { byAddress, holderNamesOf, requesterName } from "../authorization/grant-holders.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
 import { identityExpiry } from "../authorization/outside-identity.ts";
@@ -29,13 +30,26 @@ export function ownAccess({
         expiresDate: optionalTime(expiresAt),
       })),
   );
+  const all = [...grants, ...listShared(known, principal, clock.now())];
   const [record] = names;
   return {
     holder: record && byAddress(known.records, requesterName(principal) ?? record),
     groups: names.filter((name) => groupForm.test(name)).sort(),
-    grants: grants.sort((one, other) => one.prefix.localeCompare(other.prefix, "en")),
+    grants: all.sort((one, other) => one.prefix.localeCompare(other.prefix, "en")),
     sessionEndDate: optionalTime(sessionEnd(known, principal)),
   };
+}
+
+/** Lists the folders and secrets that shares open to the caller. */
+function listShared(known: KnownPrincipals, principal: Principal, now: EpochMs) {
+  const effective = effectivePolicies(principal, known, now);
+  const policies = typeof effective === "string" ? [] : effective.identity;
+  return policies.flatMap((each) => {
+    if (!("grant" in each) || each.through === undefined) return [];
+    const { prefix, level, expiresAt } = each.grant;
+    const sharedWith = each.through.share.readersOf;
+    return { prefix: prefixText(prefix), level, sharedWith, expiresDate: optionalTime(expiresAt) };
+  });
 }
 
 function sessionEnd(known: KnownPrincipals, principal: Principal): number | undefined {
