@@ -77,7 +77,10 @@ function applyToMany(view: StateView, command: ManyCommand, counters: Counters):
     case "note_accesses": {
       const { day, reads } = command;
       const changed = changeEach(start, reads, (secret, read) => noteAccess(secret, read, day));
-      return { ...changed, outcome: accept(undefined, {}) };
+      const changes = changed.changes.map((each): RowChange =>
+        each.row === "secret" ? { ...each, isOnlyRead: true } : each,
+      );
+      return { ...changed, changes, outcome: accept(undefined, {}) };
     }
     case "purge_secrets": {
       const { lastAt } = counters;

@@ -22,9 +22,23 @@ function slotOf(hash: number): number {
   return (hash ^ (hash >>> 16)) & (slots - 1);
 }
 
+function hasLaterMark(
+  marks: Float64Array | undefined,
+  sources: readonly string[],
+  since: number,
+): boolean {
+  return sources.some((source) => {
+    let hash = 1;
+    for (let at = 0; at < source.length; at += 1) hash = mixed(hash, source.charCodeAt(at));
+    return (marks?.[slotOf(hash)] ?? Infinity) > since;
+  });
+}
+
 export class ChangeMarks {
   /** The mark of the last change of each name and folder. A state that no cache reads has none. */
   #changedAt: Float64Array | undefined;
+  /** This table leaves out the dates of reads. Only a state that a sync watches has it. */
+  #writtenAt: Float64Array | undefined;
   #replacedAt = 0;
   /** The mark of the last change that concerns more than one secret, such as that of a record. */
   allChangedAt = 0;
@@ -45,20 +59,20 @@ export class ChangeMarks {
 
   /** `sources` are folders with their final slash, and names of secrets, which need not exist. */
   hasChanged(sources: readonly string[], since: number): boolean {
-    return this.allChangedAt > since || this.hasSecretChanged(sources, since);
+    if (since === this.#last) return false;
+    return this.allChangedAt > since || hasLaterMark(this.#changedAt, sources, since);
   }
 
-  /** Like `hasChanged`, but it ignores changes of access and of keys. */
-  hasSecretChanged(sources: readonly string[], since: number): boolean {
+  /** Returns a mark for `wasWritten`. */
+  markWrites(): number {
+    this.#writtenAt ??= new Float64Array(slots);
+    return this.mark();
+  }
+
+  /** Unlike `hasChanged`, this ignores the dates of reads, and changes of access and of keys. */
+  wasWritten(sources: readonly string[], since: number): boolean {
     if (since === this.#last) return false;
-    return (
-      this.#replacedAt > since ||
-      sources.some((source) => {
-        let hash = 1;
-        for (let at = 0; at < source.length; at += 1) hash = mixed(hash, source.charCodeAt(at));
-        return (this.#changedAt?.[slotOf(hash)] ?? Infinity) > since;
-      })
-    );
+    return this.#replacedAt > since || hasLaterMark(this.#writtenAt, sources, since);
   }
 
   /** A value, an index entry and an event change only together with their secret's row. */
@@ -70,10 +84,12 @@ export class ChangeMarks {
     if (change.row === "secret" && change.record && !hasStoredValue(change.record)) {
       this.protections += 1;
     }
-    if (change.row === "secret" || change.row === "policy") this.#noteName(change.name);
-    else if (change.row === "record") {
+    if (change.row === "secret" && change.isOnlyRead) this.#noteName(change.name, undefined);
+    else if (change.row === "secret" || change.row === "policy") {
+      this.#noteName(change.name, this.#writtenAt);
+    } else if (change.row === "record") {
       const { table, id } = change.place;
-      if (table === purgedTable) this.#noteName(id);
+      if (table === purgedTable) this.#noteName(id, this.#writtenAt);
       else if (!isJournal(table) && !progressTables.has(table)) this.noteAll();
     } else if (
       change.row === "keyring" ||
@@ -97,13 +113,15 @@ export class ChangeMarks {
     this.allChangedAt = this.#last;
   }
 
-  #noteName(name: string): void {
+  #noteName(name: string, writtenAt: Float64Array | undefined): void {
     if (this.#changedAt === undefined) return;
     this.#last += 1;
     for (let at = 0, hash = 1; at < name.length; at += 1) {
       const code = name.charCodeAt(at);
       hash = mixed(hash, code);
-      if (code === slash || at === name.length - 1) this.#changedAt[slotOf(hash)] = this.#last;
+      if (code !== slash && at !== name.length - 1) continue;
+      this.#changedAt[slotOf(hash)] = this.#last;
+      if (writtenAt !== undefined) writtenAt[slotOf(hash)] = this.#last;
     }
   }
 }

@@ -63,8 +63,9 @@ export interface QueryView extends StateView {
     readonly protections: number;
     readonly allChangedAt: number;
     mark(): number;
-    hasSecretChanged(sources: readonly string[], since: number): boolean;
     hasChanged(sources: readonly string[], since: number): boolean;
+    markWrites(): number;
+    wasWritten(sources: readonly string[], since: number): boolean;
   };
 
   /** False while this node rebuilds its index; `indexed` may then miss secrets. */
@@ -138,7 +139,13 @@ export interface Counters {
 }
 
 export type RowChange =
-  | { readonly row: "secret"; readonly name: string; readonly record: SecretRecord | undefined }
+  | {
+      readonly row: "secret";
+      readonly name: string;
+      readonly record: SecretRecord | undefined;
+      /** Only the dates of its last reads have changed. */
+      readonly isOnlyRead?: true;
+    }
   | {
       readonly row: "value";
       readonly name: string;

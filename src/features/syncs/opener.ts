@@ -1,4 +1,5 @@
 // Opens the destinations of syncs, for a pass or for a plan. Syncs to one account share a pacer.
+import { digestOf } from "../../core/crypto/digest.ts";
 import { setMaxListeners } from "node:events";
 import type { Later } from "../../base/clock.ts";
 import { Plaintext } from "../../base/plaintext.ts";
@@ -66,6 +67,7 @@ export class Opener {
     this.#pacers.set(key, pacer);
     const connection = new Connection({
       title: kind.title,
+      credentialId: digestOf(credential),
       ca: findEntry(access.known.records, address)?.caCertificates,
       signal: this.#closing.signal,
       sleep: (ms) => this.#sleep(ms),

@@ -64,11 +64,11 @@ export class Runner {
   /** A pass is needed for another reason than a change of the environment. */
   #isRequested = true;
   #isBlocked = false;
-  /** Whoever waits for "current" must then also see the repair that the pass has made. */
+  /** A caller who waits for "current" must then also see the repair that the pass has made. */
   #isStoringRepair = false;
-  /** What the last pass has read, as of the store's change counter `mark`. */
+  /** The last pass has read these sources, as of the store's change counter `mark`. */
   #watched = { sources: [] as readonly string[], mark: Infinity };
-  /** The digests that the destination was last found to have. */
+  /** The destination was last found to have these digests. */
   #delivered: string | undefined;
   #comparedMs = -Infinity;
   #live: LiveState = { state: "pending" };
@@ -92,7 +92,7 @@ export class Runner {
 
   get #hasChanged(): boolean {
     const { sources, mark } = this.#watched;
-    return this.#deps.services.group.view.changes.hasSecretChanged(sources, mark);
+    return this.#deps.services.group.view.changes.wasWritten(sources, mark);
   }
 
   /** A comparison that nobody waits for gives way to the others. */
@@ -128,7 +128,7 @@ export class Runner {
     if (this.isUrgent) this.#live = { ...this.#live, state: "pending" };
     this.#isRequested = false;
     this.#begunMs = clock.monotonicMs();
-    const mark = group.view.changes.mark();
+    const mark = group.view.changes.markWrites();
     this.#watched = { sources: listSources(group.view, this.sync.folder), mark };
     this.#isBlocked = findBlock(this.#place, this.sync) !== undefined;
     this.#dueMs = Infinity;

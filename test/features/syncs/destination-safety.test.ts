@@ -4,36 +4,12 @@ import { randomUUID } from "node:crypto";
 import { describe, it } from "mocha";
 import { purge } from "../replication/orphan-steps.ts";
 import { playSync } from "./sync-play.ts";
-import { standIns, SyncWorld, web } from "./sync-world.ts";
+import { assertStopped, hourMs, listWrites, started } from "./running-sync.ts";
+import { web } from "./sync-world.ts";
 import { definitionTag } from "../../../src/contract/environment-definition.ts";
 import type { Response } from "./stand-ins/stand-in.ts";
 import { listSyncs } from "../../../src/core/services/access/sync-records.ts";
 import { findLastingProblem } from "../../../src/features/syncs/blocks.ts";
-
-const hourMs = 3_600_000;
-const values = { "shop/prod/A": "a1", "shop/prod/B": "b1" };
-
-async function started<Kind extends keyof typeof standIns = "github">(kind = "github" as Kind) {
-  const open = standIns[kind] as (now: () => number) => ReturnType<(typeof standIns)[Kind]>;
-  const world = await SyncWorld.open(open, values);
-  await world.create();
-  await world.pass();
-  await world.regions.settle();
-  assert.deepEqual(world.copies(), { A: "a1", B: "b1" });
-  assert.equal((await world.describe()).state, "current");
-  world.requests.length = 0;
-  return world;
-}
-
-function listWrites({ requests }: SyncWorld): string[] {
-  const writes = requests.filter(({ method }) => ["PUT", "DELETE"].includes(method));
-  return writes.map(({ method, url }) => `${method} ${url.pathname.split("/").at(-1)}`);
-}
-
-async function assertStopped(world: SyncWorld, cause: RegExp, region = world.regions.america) {
-  const sync = await world.describe(region);
-  assert.match(`${sync.state}: ${sync.cause}`, cause);
-}
 
 describe("a sync's destination", () => {
   it("survives one random play", async () => {
@@ -240,6 +216,38 @@ describe("a sync's destination", () => {
     assert.deepEqual([listWrites(world), world.copies()["A"]], [["PUT A"], "right"]);
   });
 
+  it("gets a change with a new credential, while the old one is still throttled", async () => {
+    const world = await started();
+    const { standIn, regions } = world;
+    const old = standIn.credential;
+    world.network = async (_sender, { headers }, arrive) =>
+      String(headers["authorization"]).endsWith(old)
+        ? { status: 429, headers: { "retry-after": "900" } }
+        : arrive();
+    await world.save({ "shop/prod/A": "a2" });
+    await world.pass();
+    const update = (credential: string) =>
+      regions.america.call("UpdateSync", { ...web, credential });
+    await assert.rejects(update(old), /for 15 more minutes/);
+
+    await update((standIn.credential = "github_pat_of_a_colleague"));
+    await world.pass();
+
+    assert.equal(world.copies()["A"], "a2");
+  });
+
+  it("stays current when only the date of a read is stored", async () => {
+    const world = await started();
+    const { group } = world.regions.america;
+    const { name, arn, versions } = group.view.secret("shop/prod/A") ?? assert.fail();
+    const reads = [{ name, arn, versionIds: [...versions.keys()] }];
+
+    await group.propose({ kind: "note_accesses", day: 99_999, reads });
+
+    assert.equal(group.view.secret(name)?.accessedDay, 99_999);
+    assert.equal((await world.describe()).state, "current");
+  });
+
   it("has a repair reported whose first attempt fails", async () => {
     const world = await started();
     world.standIn.edit("A", undefined);
@@ -310,169 +318,5 @@ describe("a sync's destination", () => {
 
     await assertStopped(world, /^failing: Its environment was permanently deleted/);
     assert.deepEqual(listWrites(world), []);
-  });
-});
-
-describe("a sync's order of writes", () => {
-  it("waits until a request that has timed out can no longer arrive", async () => {
-    const world = await started();
-    world.network = async (_sender, { method }, arrive) => {
-      if (method !== "PUT") return arrive();
-      world.network = async (_other, _request, next) => next();
-      void world.sleep(14_000).then(arrive);
-      throw new Error("timed out");
-    };
-    await world.save({ "shop/prod/A": "a2" });
-    await world.pass();
-
-    await world.save({ "shop/prod/A": "a3" });
-    await world.pass(60_000);
-
-    assert.equal(world.copies()["A"], "a3");
-  });
-
-  it("writes a name again whose write has failed", async () => {
-    const world = await started();
-    world.network = async (_sender, { method }, arrive) =>
-      method === "PUT" ? { status: 503 } : arrive();
-    await world.save({ "shop/prod/A": "a2" });
-    await world.pass();
-
-    world.network = async (_sender, _request, arrive) => arrive();
-    await world.pass(60_000);
-
-    assert.equal(world.copies()["A"], "a2");
-  });
-
-  it("lets the standby wait for the former primary's last request", async () => {
-    const world = await started();
-    const { america, europe } = world.regions;
-    await world.pass(60_000);
-    world.network = async (sender, { method }, arrive) => {
-      if (sender === america && method === "PUT") await world.sleep(9_000);
-      return arrive();
-    };
-    await world.save({ "shop/prod/A": "a2" });
-    await world.pass();
-
-    await world.failOver();
-    await world.save({ "shop/prod/A": "a3" }, europe);
-    await world.pass(60_000);
-
-    assert.equal(world.copies()["A"], "a3");
-  });
-
-  it("waits for an operator if a copy was edited before a failover", async () => {
-    const world = await started();
-    world.standIn.edit("A", "edited");
-
-    await world.failOver();
-    await world.pass(60_000);
-
-    await assertStopped(world, /may be newer/, world.regions.europe);
-    assert.equal(world.copies()["A"], "edited");
-  });
-
-  it("lets a new leader wait for its predecessor's request, and write that name again", async () => {
-    const world = await started();
-    const { america } = world.regions;
-    world.network = async (sender, { method }, arrive) => {
-      if (sender === america && method === "PUT") await world.sleep(9_000);
-      return arrive();
-    };
-    await world.save({ "shop/prod/A": "a2" });
-    await world.pass();
-
-    await world.changeLeader();
-    await world.save({ "shop/prod/A": "a3" });
-    await world.pass(60_000);
-
-    assert.equal(world.copies()["A"], "a3");
-  });
-
-  it("lets no leader write whom a quorum does not confirm", async () => {
-    const world = await started();
-    world.network = async (sender, _request, arrive) => (world.depose(sender), arrive());
-
-    await world.save({ "shop/prod/A": "a2" });
-    await world.pass();
-
-    assert.deepEqual(new Set(world.requests.map(({ method }) => method)), new Set(["GET"]));
-  });
-
-  it("writes nothing on an observation that is more than five seconds old", async () => {
-    const world = await started();
-    world.network = async (_sender, { url }, arrive) => {
-      const response = arrive();
-      if (url.pathname.endsWith("HOLDFAST_SYNC")) await world.sleep(6_000);
-      return response;
-    };
-
-    await world.save({ "shop/prod/A": "a2" });
-    await world.pass(60_000);
-
-    assert.deepEqual(listWrites(world), []);
-    await assertStopped(world, /responds too slowly/);
-  });
-
-  it("goes on in the standby by itself, and stops the primary that was cut off", async () => {
-    const world = await started();
-    const { america, europe } = world.regions;
-    assert.equal((await world.describe(europe)).state, "not_checked");
-    await world.failOver();
-    await world.save({ "shop/prod/A": "new" }, europe);
-    await world.pass(60_000);
-    assert.equal(world.copies()["A"], "new");
-
-    await world.save({ "shop/prod/A": "cut off" }, america);
-    await world.pass(60_000);
-
-    assert.equal(world.copies()["A"], "new");
-    await assertStopped(world, /eu-west-1 has taken over/);
-  });
-
-  for (const [what, lost] of [
-    ["a later value", { "shop/prod/A": "a2" }],
-    ["a new variable", { "shop/prod/C": "c1" }],
-  ] as const) {
-    it(`waits for an operator after a failover that has lost ${what}`, async () => {
-      const world = await started();
-      const { europe } = world.regions;
-      await world.save(lost);
-      await world.pass();
-      const before = world.copies();
-
-      await world.failOver();
-      await world.save({ "shop/prod/B": "b2" }, europe);
-      await world.pass(60_000);
-
-      await assertStopped(world, /may be newer .*holdfast sync resume/, europe);
-      assert.deepEqual(world.copies(), before);
-      await europe.call("ResumeSync", web);
-      await world.pass(60_000);
-      assert.deepEqual(world.copies(), { A: "a1", B: "b2" });
-    });
-  }
-
-  it("sends no request after a restore, until the sync itself is resumed", async () => {
-    const world = await started();
-    const { america, fleet } = world.regions;
-    const backup = america.keep();
-    await world.save({ "shop/prod/A": "a2" });
-    await world.pass();
-    world.depose(america);
-    world.requests.length = 0;
-
-    const restored = await fleet.restoreOnHold(america, backup);
-    await assert.rejects(restored.call("ResumeSync", web), /hold/);
-    await restored.call("ResumeCluster", {});
-    await world.pass(2 * hourMs);
-
-    assert.deepEqual(world.requests, []);
-    await assertStopped(world, /^paused: This region was recovered/, restored);
-    const { plan } = await restored.call("ResumeSync", web);
-    assert.match(String(plan?.warnings), /may have a later state/);
-    await world.pass(60_000);
-    assert.equal(world.copies()["A"], "a1");
   });
 });

@@ -46,8 +46,10 @@ export interface Request {
 }
 
 export interface ConnectionDeps extends Pick<Outgoing, "ca" | "signal"> {
-  /** Such as GitHub. */
+  /** Messages call the destination by this name, such as GitHub. */
   readonly title: string;
+  /** This digest tells the credential from others of the same account. */
+  readonly credentialId: string;
   readonly send: Send;
   readonly clock: Clock;
   readonly pacer: Pacer;
@@ -76,8 +78,8 @@ export class Connection {
   }
 
   async read(request: Request): Promise<OutboundResponse> {
-    const { pacer, confirm, clock } = this.#deps;
-    await this.#wait(pacer.delayMs([request.method]));
+    const { pacer, confirm, clock, credentialId } = this.#deps;
+    await this.#wait(pacer.delayMs(credentialId, [request.method]));
     await confirm("read");
     this.#lastReadMs = clock.monotonicMs();
     return this.#judge(request, await this.#send(request));
@@ -89,10 +91,10 @@ export class Connection {
   }
 
   async write(request: Request): Promise<OutboundResponse> {
-    const { pacer, confirm, clock } = this.#deps;
+    const { pacer, confirm, clock, credentialId } = this.#deps;
     await confirm("write");
     const isStale = clock.monotonicMs() - this.#observedMs > freshMs;
-    if (isStale || pacer.delayMs([request.method]) > 0) throw new Interruption();
+    if (isStale || pacer.delayMs(credentialId, [request.method]) > 0) throw new Interruption();
     // This time stands if the request throws, or if the destination reports a fault of its own.
     this.quietAtMs = this.#observedMs + quietMs;
     const response = await this.#send(request);
@@ -102,7 +104,8 @@ export class Connection {
 
   /** Waits until the rate limits have room for this many writes. Returns whether it has waited. */
   async awaitRoom(count: number): Promise<boolean> {
-    const delayMs = this.#deps.pacer.delayMs(["POST", "PUT", "PATCH", "DELETE"], count);
+    const { pacer, credentialId } = this.#deps;
+    const delayMs = pacer.delayMs(credentialId, ["POST", "PUT", "PATCH", "DELETE"], count);
     await this.#wait(delayMs);
     return delayMs > 0;
   }
@@ -127,8 +130,9 @@ export class Connection {
   }
 
   throttled(ms = defaultHoldMs): SyncError {
-    this.#deps.pacer.hold(Math.min(Math.max(ms, 1_000), maxHoldMs));
-    return new SyncError("passing", `${this.#deps.title} limits the rate of requests.`);
+    const { pacer, credentialId, title } = this.#deps;
+    pacer.hold(credentialId, Math.min(Math.max(ms, 1_000), maxHoldMs));
+    return new SyncError("passing", `${title} limits the rate of requests.`);
   }
 
   async #send({ method, url, headers, body }: Request): Promise<OutboundResponse> {

@@ -12,7 +12,8 @@ export class Pacer {
   readonly #clock: Clock;
   /** Each limit has the times of its last `count` requests, oldest first. */
   readonly #sent: ReadonlyMap<RateLimit, number[]>;
-  #heldUntilMs = 0;
+  /** Maps the digest of a credential to the end of the pause that was demanded of it. */
+  readonly #heldUntilMs = new Map<string, number>();
 
   constructor(clock: Clock, limits: readonly RateLimit[]) {
     this.#clock = clock;
@@ -20,12 +21,13 @@ export class Pacer {
   }
 
   /** Returns how long it takes until `count` requests with each of these methods may be sent. */
-  delayMs(methods: readonly string[], count = 1): number {
+  delayMs(credentialId: string, methods: readonly string[], count = 1): number {
     const times = this.#concerning(methods).map(
       ([limit, sent]) =>
         (sent[sent.length - limit.count + count - 1] ?? -Infinity) + limit.windowMs,
     );
-    return Math.max(0, Math.max(this.#heldUntilMs, ...times) - this.#clock.monotonicMs());
+    const heldUntilMs = this.#heldUntilMs.get(credentialId) ?? 0;
+    return Math.max(0, Math.max(heldUntilMs, ...times) - this.#clock.monotonicMs());
   }
 
   note(method: string): void {
@@ -40,12 +42,20 @@ export class Pacer {
       this.#sent,
       ([{ windowMs }, sent]) => (sent.at(-1) ?? -Infinity) + windowMs,
     );
-    return Math.max(this.#heldUntilMs, ...ends) <= this.#clock.monotonicMs();
+    return Math.max(...this.#heldUntilMs.values(), ...ends) <= this.#clock.monotonicMs();
   }
 
-  /** The destination has asked for a pause, because other clients share its limits. */
-  hold(ms: number): void {
-    this.#heldUntilMs = Math.max(this.#heldUntilMs, this.#clock.monotonicMs() + ms);
+  /**
+   * The destination has demanded a pause, because other clients share its limits. GitHub counts
+   * requests by user, so the pause does not hold up another credential.
+   */
+  hold(credentialId: string, ms: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const [id, untilMs] of this.#heldUntilMs) {
+      if (untilMs <= nowMs) this.#heldUntilMs.delete(id);
+    }
+    const earlierMs = this.#heldUntilMs.get(credentialId) ?? 0;
+    this.#heldUntilMs.set(credentialId, Math.max(earlierMs, nowMs + ms));
   }
 
   #concerning(methods: readonly string[]): (readonly [RateLimit, number[]])[] {
