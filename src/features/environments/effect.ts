@@ -175,7 +175,7 @@ async function compareStates(batch: PlannedBatch, target: Target, readers: Reade
   const listed = reports.slice(0, limits.variables);
   const { quoted: quotedBySources, ...findingsOnReaders } = await readers.find(before, after);
   const moves = findNewlyMovedDatabases(before, after).slice(0, limits.problems);
-  const changed = reports.flatMap(({ effect }) => (effect.change && effect.name) ?? []);
+  const changed = reports.map(({ effect }) => effect);
   // A sync writes nothing once its environment has no definition.
   const isSynced = typeof target === "string" && batch.after.has(target);
   const quotedByVariables = [...listed, ...moves].flatMap((each) => each.quoted);

@@ -57,7 +57,8 @@ export class LeftoverSearch {
 
   #describe(folder: string, held: readonly Held[]): Leftovers {
     const call = this.#call;
-    const [serviceTokens, grants]: [string[], string[]] = [[], []];
+    const serviceTokens: string[] = [];
+    const grants: string[] = [];
     const others = { otherServiceTokens: 0, otherGrants: 0 };
     for (const [stored, grant] of held) {
       const { serviceToken, sync, holder } = grantView(call.deps, stored, grant);

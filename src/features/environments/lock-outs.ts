@@ -14,7 +14,7 @@ import { definitionName } from "../../contract/environment-definition.ts";
 import { sharedFolderOf } from "../../base/share-holders.ts";
 import { compileGrant } from "../../core/access/grant-policy.ts";
 import { contains, sourcePrefix } from "../../core/access/grant-scope.ts";
-import type { Principal } from "../../core/access/principal.ts";
+import { nameServiceToken, type Principal } from "../../core/access/principal.ts";
 import type { Authorize } from "../../core/services/authorization/authorization.ts";
 import { effectivePolicies } from "../../core/services/authorization/effective-policies.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
@@ -206,12 +206,14 @@ function describeLockOuts(
   unmet: readonly ReaderNeed[],
 ): readonly LockedOutReader[] {
   const bySource = new Map<string, LockedOutReader>();
+  const token = callAfter.deps.access.known.principal(principalName)?.record.serviceToken;
   for (const { name, source } of unmet) {
     if (bySource.has(source)) continue;
     const unmetInSource = unmet.filter((each) => each.source === source);
     const callWithShare = simulateShare(callAfter, ownFolder(after.snapshot).prefix, source);
     bySource.set(source, {
       principal: principalName,
+      ...(token && { shownName: `the ${nameServiceToken(token)}` }),
       source,
       ...(findVisible(after.state, name) && { secret: name }),
       isLiftedByShare:

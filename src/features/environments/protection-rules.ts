@@ -132,10 +132,12 @@ export class ProtectionRules {
 
   /** Returns a subject such as "role/api and 2 more of its readers". */
   async #nameReaders(home: string, lockOuts: readonly LockedOutReader[]): Promise<string> {
-    const all = new Set(lockOuts.map(({ principal }) => principal));
+    const all = new Map(lockOuts.map((each) => [each.principal, each.shownName ?? each.principal]));
     if (all.size === 0) return "some of its readers";
     const visible = new Set((await this.#visibleCallers(home))?.callers.map(([name]) => name));
-    const named = [...all].filter((each) => visible.has(each)).slice(0, maxNamedReaders);
+    const named = [...all]
+      .flatMap(([principal, name]) => (visible.has(principal) ? name : []))
+      .slice(0, maxNamedReaders);
     if (named.length === 0) return `${all.size} of its readers`;
     const more = all.size - named.length;
     return named.join(", ") + (more > 0 ? ` and ${more} more of its readers` : "");

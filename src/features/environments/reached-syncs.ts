@@ -8,12 +8,18 @@ import { isMet, unlessDenied, type CallerInState } from "../../core/services/req
 import type { ReachedSync } from "../../generated/public-contract.ts";
 import { maySeeDefinition } from "./definitions.ts";
 
-/** `changed` has the names of variables. The caller sees what ListSyncs would show them. */
+const maxNamed = 20;
+
+/** The caller gets only the syncs that ListSyncs would show them. */
 export async function findReachedSyncs(
   call: CallerInState,
   folder: string,
-  changed: readonly string[],
+  variables: readonly Partial<Record<"name" | "change", string | undefined>>[],
 ): Promise<readonly ReachedSync[]> {
+  const changed = variables.flatMap(({ name, change }) => (change && name) ?? []);
+  const removed = variables.flatMap(({ name, change }) =>
+    change === "removed" ? (name ?? []) : [],
+  );
   const { view } = call.deps.group;
   const definition = view.secret(definitionName(folder));
   if (definition === undefined || changed.length === 0) return [];
@@ -29,6 +35,7 @@ export async function findReachedSyncs(
     name: sync.name,
     destination: sync.destination,
     isStopped: call.deps.extensions.isSyncStopped?.(call.deps, sync) === true,
+    deleted: removed.filter((name) => isSelected(sync, name)).slice(0, maxNamed),
   }));
 }
 

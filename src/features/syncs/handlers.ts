@@ -9,6 +9,8 @@ import { ownsAnyFolder } from "../../core/services/access/held-grants.ts";
 import { toSyncKey } from "../../core/services/access/sync-records.ts";
 import { readPage } from "../../core/services/all-records.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
+import { stolenNameId } from "../../core/services/exposure/exposed-values.ts";
+import { revealedUntil } from "../../core/services/exposure/key-replacement.ts";
 import type {
   AuthorizedCall,
   HandlersFor,
@@ -70,7 +72,12 @@ export function syncHandlers(scheduler: SyncScheduler): HandlersFor<OperationOf<
     async DeleteSync(call, request) {
       const sync = await describe(call, needOwnSync(call, request));
       await changeShared(call, (records) => {
-        const { folder, name, id } = needSync(records, request);
+        const { folder, name, id, createdAt } = needSync(records, request);
+        // A stolen credential outlasts its sync, so this record keeps its row in the checklist.
+        if (createdAt <= (revealedUntil(call.deps) ?? -1)) {
+          const recordId = stolenNameId(`sync:${folder}${name}`, id);
+          records.put(recordTables.exposedValue, recordId, { writtenAt: createdAt });
+        }
         const user = findTokenUser(records, folder, name);
         if (user !== undefined) removeTokenUser(records, user);
         records.remove(recordTables.sync, toSyncKey({ folder, name }));

@@ -52,6 +52,11 @@ describe("a sync in the reports of other features", () => {
       .filter((text) => text.includes("sync"));
   }
 
+  async function findState(accept?: readonly string[]) {
+    const { rows } = (await theft(inquire(), { accept })).checklist;
+    return rows.find(({ Name }) => Name === "sync:shop/prod/web")?.State;
+  }
+
   before(async () => {
     world = await SyncWorld.open(standIns.github, {
       "shop/prod/DB_URL": `postgres://app:${randomUUID()}@127.0.0.1/shop`,
@@ -73,10 +78,42 @@ describe("a sync in the reports of other features", () => {
     title = `the sync web of shop/prod/ to ${destination}`;
   });
 
+  it("is announced to webhooks as a sync", async () => {
+    const scan = { view: world.regions.america.group.view, now: world.now(), examined: 0 };
+    assert.deepEqual(
+      (await findActionEvents(scan as unknown as Parameters<typeof findActionEvents>[0])).map(
+        ({ summary }) => summary,
+      ),
+      ["user/lead created the sync web, which has read on shop/prod/."],
+    );
+  });
+
   it("is in the plan of a change that it copies, also for a developer", async () => {
     assert.deepEqual(await planChange({ "shop/prod/NEW": "1" }, await addUser("dev", "write")), [
       `the sync web copies this change to ${world.standIn.destination}`,
     ]);
+  });
+
+  it("says in that plan which copy a rename deletes", async () => {
+    assert.deepEqual(await planChange({ "shop/prod/DB_URL": undefined, "shop/prod/URL": "1" }), [
+      `the sync web copies this change to ${world.standIn.destination}, and deletes DB_URL there`,
+    ]);
+  });
+
+  it("has its name in the plan of a change that locks it out", async () => {
+    await world.save({ "common/HOST": "127.0.0.1" });
+    const rows = await planChange({ "shop/prod/.environment": '{"include":["common/"]}' });
+    assert.match(rows.join("\n"), /the sync web of shop\/prod\/ will be locked out/);
+    assert.doesNotMatch(rows.join("\n"), /service-token/);
+  });
+
+  it("has its name in the refusal of a protected environment", async () => {
+    await as().setEnvironmentProtection({ name: web.prefix, isProtected: true });
+    await assert.rejects(
+      world.save({ "shop/prod/.environment": '{"include":["common/"]}' }),
+      /the sync web of shop\/prod\//,
+    );
+    await as().setEnvironmentProtection({ name: web.prefix, isProtected: false });
   });
 
   it("says in that plan that it has stopped", async () => {
@@ -169,16 +206,6 @@ describe("a sync in the reports of other features", () => {
     assert.deepEqual([sync, serviceToken], ["web", undefined]);
   });
 
-  it("is announced to webhooks as a sync", async () => {
-    const scan = { view: world.regions.america.group.view, now: world.now(), examined: 0 };
-    assert.deepEqual(
-      (await findActionEvents(scan as unknown as Parameters<typeof findActionEvents>[0])).map(
-        ({ summary }) => summary,
-      ),
-      ["user/lead created the sync web, which has read on shop/prod/."],
-    );
-  });
-
   it("gets no credential of Holdfast", async () => {
     const refusal = { code: "service_token_is_sync" };
     await assert.rejects(as().createToken({ principal: holder }), refusal);
@@ -187,10 +214,6 @@ describe("a sync in the reports of other features", () => {
 
   it("has a row after a theft, which a new credential does not close", async () => {
     const { clock } = world.regions.fleet;
-    const findState = async (accept?: readonly string[]) => {
-      const { rows } = (await theft(inquire(), { accept })).checklist;
-      return rows.find(({ Name }) => Name === "sync:shop/prod/web")?.State;
-    };
     await changeRecords(callOn({ parts: world.regions.america.parts, clock }), (records) => {
       const replacement = { at: clock.now(), formerAuditKeys: [] };
       records.put(recordTables.keyReplacement, keyReplacementId, replacement);
@@ -219,5 +242,10 @@ describe("a sync in the reports of other features", () => {
       warnings.join(),
       /The sync web of shop\/prod\/ now has no access.*sync delete web/,
     );
+  });
+
+  it("keeps its row of the theft when it is deleted", async () => {
+    await as().deleteSync(web);
+    assert.equal(await findState(), "replaced");
   });
 });

@@ -50,7 +50,7 @@ export function* describeLockOuts(environment: AffectedEnvironment): Generator<F
   for (const [needed, readers] of groupByNeed(lockedOut)) {
     const [first] = readers;
     const isPlural = readers.length > 1;
-    const who = formatList(readers.map(({ principal }) => principal));
+    const who = formatList(readers.map(({ principal, shownName }) => shownName ?? principal));
     const verb = uncheckedValues ? "may" : "will";
     // A service token cannot be given a second grant, so only a share lets it in.
     const hasToken = readers.some(({ principal }) => isServiceTokenUser(principal));
@@ -136,10 +136,11 @@ export function* describeChanges(environment: AffectedEnvironment): Generator<Fi
 }
 
 export function* describeSyncs({ syncs }: AffectedEnvironment): Generator<Finding> {
-  for (const { name, destination, isStopped } of syncs) {
+  for (const { name, destination, isStopped, deleted } of syncs) {
+    const deletions = deleted.length > 0 ? `, and deletes ${formatList(deleted)} there` : "";
     const text = isStopped
       ? `the sync ${name} has stopped, so ${destination} does not get this change yet`
-      : `the sync ${name} copies this change to ${destination}`;
+      : `the sync ${name} copies this change to ${destination}${deletions}`;
     yield { kind: "change", text };
   }
 }
