@@ -15,7 +15,9 @@ function columnsOf(page: Page): Promise<string[]> {
 async function pick(page: Page, menu: string, item: string): Promise<void> {
   await button(page, menu).press("Enter");
   const focused = page.locator("[role^=menuitem]:focus");
-  for (let left = 12; (await focused.innerText()).trim() !== item; left -= 1) {
+  await focused.waitFor();
+  const count = await page.locator("[role^=menuitem]:visible").count();
+  for (let left = count; (await focused.innerText()).trim() !== item; left -= 1) {
     assert.ok(left > 0, `${menu} has ${item}`);
     await page.keyboard.press("ArrowDown");
   }

@@ -231,8 +231,18 @@ describeConsole(
       assert.equal(values()["HOST"], "127.0.0.1");
 
       await button(page, "Sync github of till/prod/").click();
+      await button(dialog, "Choose variables").click();
+      assert.equal(await dialog.getByLabel("Their names").inputValue(), "LOCAL, <b>bold</b>");
+      await dialog.getByLabel("Their names").fill("HOST");
+      await button(dialog, "Show the plan").click();
+      await shown(dialog.getByRole("row", { name: "HOST" }), "delete");
+      await button(dialog, "Save").click();
+      await finish(page);
+      assert.deepEqual(values(), { KEY: "later", LOCAL: "local" });
+
+      await button(page, "Sync github of till/prod/").click();
       await submitDialog(page, ["Delete"]);
-      await shown(dialog, "These copies stay at github:acme/till/production: HOST, KEY.");
+      await shown(dialog, "These copies stay at github:acme/till/production: KEY, LOCAL.");
       await stateOf(page).waitFor({ state: "detached" });
       await inspect(page, "sync-deleted");
     });

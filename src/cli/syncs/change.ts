@@ -227,7 +227,7 @@ async function awaitOutcome(
   self: Command,
 ): Promise<Found> {
   const endMs = performance.now() + maxWaitMs;
-  let told: string | undefined;
+  let shown: string | undefined;
   for (let delayMs = 50; ; delayMs = Math.min(delayMs * 1.3, 2_000)) {
     await sleep(delayMs);
     const sync = await findSync(client, name, { environment: prefix }).catch((error: unknown) => {
@@ -237,7 +237,9 @@ async function awaitOutcome(
       throw error;
     });
     if (sync.state !== "pending" || performance.now() > endMs) return sync;
-    const isNews = delayMs >= 1_000 && told !== describeState(sync);
-    if (isNews && !isStructured(self)) printErr(`${(told = describeState(sync))}\n`);
+    const isNews = delayMs >= 1_000 && shown !== describeState(sync);
+    if (!isNews || isStructured(self)) continue;
+    shown = describeState(sync);
+    printErr(`${shown}\n`);
   }
 }

@@ -3,11 +3,11 @@ import type { Command } from "commander";
 import { oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { nameState } from "../../features/syncs/shared/words.ts";
+import { describeSelection, nameState } from "../../features/syncs/shared/words.ts";
 import type { SyncDescription } from "../../generated/public-contract.ts";
 import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
-import { isoDate, reply, type Output } from "../core/output.ts";
+import { isoDate, isStructured, reply, type Output } from "../core/output.ts";
 import { findFolder } from "../environment/service-tokens.ts";
 import { aligned } from "../environment/show.ts";
 import { describeAllowed } from "./allowed.ts";
@@ -70,5 +70,9 @@ export async function list(options: Options, self: Command): Promise<Output> {
 
 export async function showOne(name: string, options: Options, self: Command): Promise<Output> {
   using client = await connect(clientOptionsOf(self));
-  return reply("SyncDescription", await findSync(client, name, options));
+  const sync = await findSync(client, name, options);
+  if (isStructured(self) || sync.selection === undefined) return reply("SyncDescription", sync);
+  const { selection, principal, ...rest } = sync;
+  const { json } = reply("SyncDescription", { ...rest, state: nameState(sync) });
+  return { json: { ...json, Variables: describeSelection(selection), InPoliciesAs: principal } };
 }

@@ -10,9 +10,9 @@ const SyncDialog = lazy(async () => ({ default: (await import("./dialog.tsx")).S
 
 interface Props {
   readonly prefix: string;
-  /** Those of the whole page. */
+  /** These are the syncs of all columns. */
   readonly syncs: Syncs | undefined;
-  /** The column's menu opens that dialog, and `onClose` ends it. */
+  /** The column's menu opens the dialog that creates a sync, and `onClose` closes it. */
   readonly isCreating: boolean;
   readonly onClose: () => void;
 }

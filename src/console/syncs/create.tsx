@@ -2,12 +2,12 @@
 import { useState, type ReactNode } from "react";
 import type { AllowedDestination } from "../../generated/public-contract.ts";
 import { call, type RequestOf } from "../api.ts";
-import { Dialog } from "../ui/dialog.tsx";
 import { useForm, type Field, type Values } from "../ui/form.tsx";
 import { kinds, listEntered, parseKind, toFields, type KindName } from "./kinds.ts";
 import type { Named } from "./list.ts";
 import { Outcome } from "./outcome.tsx";
-import { PlanDialog, usePlan } from "./plan.tsx";
+import { PlanDialog, PlanForm, usePlan } from "./plan.tsx";
+import { describeSelectionFields, toSelection } from "./selection.ts";
 
 interface Props {
   readonly prefix: string;
@@ -55,24 +55,14 @@ function Steps(props: Props & { readonly onCreated: (sync: Named) => void }): Re
       />
     );
   }
-  const isNamed = form.values["variables"] === "all" || splitNames(form.values).length > 0;
   return (
-    <Dialog
-      title={title}
-      action="Show the plan"
-      disabled={!form.isComplete || !isNamed}
-      change={planning.task}
-      onConfirm={() => {
-        planning.load({ adopt: false });
-      }}
-      onDismiss={onClose}
+    <PlanForm
+      {...{ title, planning, onClose }}
+      isComplete={form.isComplete && request.selection !== undefined}
     >
-      {/* The plan must be that of the form as it was sent. */}
-      <div className="stack spaced" inert={planning.task.isPending}>
-        {choice.inputs}
-        {form.inputs}
-      </div>
-    </Dialog>
+      {choice.inputs}
+      {form.inputs}
+    </PlanForm>
   );
 }
 
@@ -100,19 +90,7 @@ function describeFields(
       when: (values) => values[`${kind} server`] === "other",
     },
     ...toFields(`${kind} credential`, credential),
-    variables: {
-      label: "Variables",
-      choices: [
-        { value: "all", label: "All" },
-        { value: "only", label: "Only some (--only)" },
-        { value: "except", label: "All but some (--except)" },
-      ],
-    },
-    names: {
-      label: "Their names",
-      description: "Separate them with commas or spaces.",
-      when: ({ variables }) => variables !== "all",
-    },
+    ...describeSelectionFields(),
     name: {
       label: "Name of the sync",
       description: "Letters, digits, hyphens and underscores",
@@ -121,24 +99,19 @@ function describeFields(
   };
 }
 
-function splitNames({ names = "" }: Values<string>): string[] {
-  return names.split(/[\s,]+/).filter(Boolean);
-}
-
 function toRequest(
   prefix: string,
   kind: KindName,
   values: Values<string>,
 ): RequestOf<"CreateSync"> {
-  const { name = "", variables, [`${kind} server`]: server, [`${kind} url`]: typed } = values;
+  const { name = "", [`${kind} server`]: server, [`${kind} url`]: typed } = values;
   const url = server === "other" ? typed?.trim() : server;
-  const select = (list: string): string[] => (variables === list ? splitNames(values) : []);
   return {
     prefix,
     name: name.trim(),
     destination: `${kind}:${listEntered(`${kind} part`, values).join("/")}`,
     url: server === "usual" ? undefined : url,
     credential: listEntered(`${kind} credential`, values).join(" "),
-    selection: { only: select("only"), except: select("except") },
+    selection: toSelection(values),
   };
 }

@@ -1,13 +1,14 @@
-// Shows one sync, and lets its owners repair, run, pause, resume and delete it.
+// Shows one sync, and lets its owners repair, change, run, pause, resume and delete it.
 import Button from "@cloudscape-design/components/button";
 import Modal from "@cloudscape-design/components/modal";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useEffect, useEffectEvent, useState, type ReactNode } from "react";
-import { describeLeftCopies } from "../../features/syncs/shared/words.ts";
+import { describeLeftCopies, describeSelection } from "../../features/syncs/shared/words.ts";
 import { call } from "../api.ts";
 import { useChecks } from "../ui/can.ts";
 import { ChangeSteps } from "../ui/change-button.tsx";
 import { useTask } from "../ui/change.ts";
+import { useForm } from "../ui/form.tsx";
 import { shownName } from "../ui/links.ts";
 import { Actions } from "../ui/page.tsx";
 import { Properties } from "../ui/panels.tsx";
@@ -16,10 +17,11 @@ import { Time } from "../ui/time.tsx";
 import { kinds, listEntered, parseKind, toFields } from "./kinds.ts";
 import type { Sync } from "./list.ts";
 import { Outcome } from "./outcome.tsx";
-import { PlanDialog, usePlan } from "./plan.tsx";
+import { PlanDialog, PlanForm, usePlan } from "./plan.tsx";
+import { describeSelectionFields, toSelection } from "./selection.ts";
 import { State } from "./state.tsx";
 
-type Step = "details" | "credential" | "resume" | "delete" | "outcome";
+type Step = "details" | "credential" | "selection" | "resume" | "delete" | "outcome";
 
 interface Props {
   readonly sync: Sync;
@@ -33,6 +35,7 @@ export function SyncDialog({ sync, onClose }: Props): ReactNode {
   const { prefix, name, destination } = sync;
   if (step === "details") return <Details {...{ sync, onClose, onStep }} />;
   if (step === "outcome") return <Outcome {...{ prefix, name, onClose }} />;
+  if (step === "selection") return <ChooseVariables {...{ sync, onClose, onStep }} />;
   if (step === "resume") return <Resume {...{ sync, onClose, onStep }} />;
   if (step === "delete") {
     return (
@@ -77,6 +80,31 @@ export function SyncDialog({ sync, onClose }: Props): ReactNode {
   );
 }
 
+function ChooseVariables({ sync, onClose, onStep }: StepProps): ReactNode {
+  const { prefix, name, destination, url } = sync;
+  const form = useForm(describeSelectionFields(sync.selection));
+  const selection = toSelection(form.values);
+  const planning = usePlan((fields) => call("UpdateSync", { prefix, name, selection, ...fields }));
+  const title = `Choose the variables of the sync ${name}`;
+  if (planning.plan) {
+    return (
+      <PlanDialog
+        {...{ title, destination, url, planning, onClose }}
+        action="Save"
+        onBack={planning.discard}
+        onAccepted={() => {
+          onStep("outcome");
+        }}
+      />
+    );
+  }
+  return (
+    <PlanForm {...{ title, planning, onClose }} isComplete={selection !== undefined}>
+      {form.inputs}
+    </PlanForm>
+  );
+}
+
 function Resume({ sync, onClose, onStep }: StepProps): ReactNode {
   const { prefix, name, destination, url } = sync;
   const planning = usePlan((fields) => call("ResumeSync", { prefix, name, ...fields }));
@@ -109,6 +137,7 @@ function Details({ sync, onClose, onStep }: StepProps): ReactNode {
   const pause = () => call("PauseSync", { prefix, name });
   const controls = [
     ["UpdateSync", "Replace credential", open("credential"), true],
+    ["UpdateSync", "Choose variables", open("selection"), true],
     ["RunSync", "Run now", () => void task.run(run), state !== "paused"],
     ["PauseSync", "Pause", () => void task.run(pause), state !== "paused"],
     ["ResumeSync", "Resume", open("resume"), state === "paused" || state === "failing"],
@@ -117,8 +146,8 @@ function Details({ sync, onClose, onStep }: StepProps): ReactNode {
   const allowed = useChecks(controls.map(([operation]) => [operation, undefined, { prefix }]));
   const buttons = controls
     .filter(([, , , applies], at) => applies && allowed[at] === true)
-    .map(([operation, label, onClick]) => (
-      <Button key={operation} disabled={task.isPending} onClick={onClick}>
+    .map(([, label, onClick]) => (
+      <Button key={label} disabled={task.isPending} onClick={onClick}>
         {label}
       </Button>
     ));
@@ -142,12 +171,10 @@ function Details({ sync, onClose, onStep }: StepProps): ReactNode {
 
 function describeFacts(sync: Sync): Record<string, ReactNode> {
   const { destination, url, credentialGivenBy, repaired } = sync;
-  const { only = [], except = [] } = sync.selection ?? {};
-  const selected = only.length > 0 ? `Only ${only.join(", ")}` : "All";
   return {
     Destination: url === undefined ? destination : `${destination} at ${url}`,
     "Last compared": <Time at={sync.comparedDate} />,
-    Variables: except.length > 0 ? `${selected} but ${except.join(", ")}` : selected,
+    Variables: sync.selection && describeSelection(sync.selection),
     "Credential given by": credentialGivenBy && shownName(credentialGivenBy),
     "Credential expires": <Time at={sync.credentialExpiresDate} />,
     ...(repaired.length > 0 && {

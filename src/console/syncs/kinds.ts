@@ -3,11 +3,11 @@ import type { Field } from "../ui/form.tsx";
 
 interface Kind {
   readonly label: string;
-  /** In the order in which a destination names them. */
+  /** The parts are in the order in which `--to` has them. */
   readonly parts: readonly Field[];
   /** Whether the first part is the account that an administrator can allow. */
   readonly beginsWithAccount: boolean;
-  /** The server takes these with a space between them. */
+  /** The server takes the values of these fields with a space between them. */
   readonly credential: readonly Field[];
 }
 

@@ -5,7 +5,7 @@ import { read } from "../ui/calls.ts";
 import { useChecks, useIsUpgradedFor } from "../ui/can.ts";
 
 export type Named = Readonly<Record<"prefix" | "name", string>>;
-export type Sync = SyncDescription & Named;
+export type Sync = SyncDescription & Named & Readonly<Record<"destination" | "state", string>>;
 
 export interface Syncs {
   readonly items: readonly Sync[];
@@ -22,7 +22,7 @@ export async function listSyncs(filter: Partial<Named>, signal: AbortSignal): Pr
   return { items: items as Sync[], allowed: page.allowed };
 }
 
-/** Undefined while they load, and if the page can have none or the user may not list them. */
+/** Returns undefined while they load, and if the page can have none or the user may list none. */
 export function useSyncs(
   folder: string,
   columns: readonly { readonly definition?: unknown }[],

@@ -50,7 +50,7 @@ const alerts: Readonly<Record<string, "success" | "error">> = {
 };
 
 function Verdict({ sync }: { readonly sync: Sync }): ReactNode {
-  const { state = "", destination, cause } = sync;
+  const { state, destination, cause } = sync;
   return (
     <Alert type={alerts[state] ?? "info"} header={`The sync is ${nameState(sync)}`}>
       {state === "current" ? `The copy has arrived at ${destination}.` : cause}

@@ -57,12 +57,38 @@ const details: Readonly<Record<PlanRow["action"], string>> = {
 interface Props {
   readonly title: string;
   readonly action: string;
-  readonly destination: string | undefined;
+  readonly destination: string;
   readonly url: string | undefined;
   readonly planning: Planning;
   readonly onBack?: () => void;
   readonly onAccepted: () => void;
   readonly onClose: () => void;
+}
+
+type FormProps = Pick<Props, "title" | "planning" | "onClose"> & {
+  readonly isComplete: boolean;
+  readonly children: ReactNode;
+};
+
+/** Shows the form that comes before a plan. */
+export function PlanForm({ title, planning, isComplete, onClose, children }: FormProps): ReactNode {
+  return (
+    <Dialog
+      title={title}
+      action="Show the plan"
+      disabled={!isComplete}
+      change={planning.task}
+      onConfirm={() => {
+        planning.load({ adopt: false });
+      }}
+      onDismiss={onClose}
+    >
+      {/* The plan must be that of the form as it was sent. */}
+      <div className="stack spaced" inert={planning.task.isPending}>
+        {children}
+      </div>
+    </Dialog>
+  );
 }
 
 export function PlanDialog(props: Props): ReactNode {
@@ -85,7 +111,7 @@ export function PlanDialog(props: Props): ReactNode {
     >
       <div className="row">
         <div className="grow wrap">
-          The plan for <b>{breakable(destination ?? "")}</b>
+          The plan for <b>{breakable(destination)}</b>
           {url !== undefined && ` at ${url}`}
         </div>
         {task.error && (

@@ -16,9 +16,7 @@ const indicators: Readonly<Record<string, StatusIndicatorProps.Type>> = {
 
 export function State({ sync }: { readonly sync: Sync }): ReactNode {
   return (
-    <StatusIndicator type={indicators[sync.state ?? ""] ?? "info"}>
-      {nameState(sync)}
-    </StatusIndicator>
+    <StatusIndicator type={indicators[sync.state] ?? "info"}>{nameState(sync)}</StatusIndicator>
   );
 }
 

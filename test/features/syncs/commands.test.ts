@@ -111,10 +111,8 @@ describe("the sync commands", () => {
       });
 
       it("lists and shows the sync", async () => {
-        // Storing the date of a read changes the secrets' rows, which the sync then checks again.
-        await until("the list says that it is current", async () =>
-          /copy +\S+\/production +current +\d{4}/.test(await type(`sync list -e ${folder}`)),
-        );
+        assert.match(await type(`sync list -e ${folder}`), /copy +\S+\/production +current +\d{4}/);
+        assert.match(await type(`sync show ${named}`), /Variables\W+All\b/);
         const shown = JSON.parse(await type(`sync show ${named} -o json`)) as { Copies: string[] };
         assert.deepEqual(shown.Copies, ["A", "B"]);
       });
@@ -130,9 +128,15 @@ describe("the sync commands", () => {
         await until("the change arrives", () => held()["A"] === "changed");
         // The pass that has brought the change must end first, or it would make the repair.
         await type(`sync run ${named}`);
+        await using receiver = await WebhookReceiver.start();
+        await type(`webhook create ${kind} --url ${receiver.url} --event sync.repaired`);
         standIn.edit("B", undefined);
         assert.match(await type(`sync run ${named}`), /is current. It has undone an edit of B/);
         assert.equal(held()["B"], "twö");
+        await until("the repair is announced", () =>
+          receiver.deliveries.some(({ body }) => body.includes(`changed B at ${kind}:`)),
+        );
+        await type(`webhook delete ${kind} --yes`);
       });
 
       it("holds a change back while it is paused", async () => {

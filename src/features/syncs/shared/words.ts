@@ -1,5 +1,9 @@
 // The words for a sync's state and plan, for the command line and the console.
-import type { SyncDescription, SyncPlan } from "../../../generated/public-contract.ts";
+import type {
+  SyncDescription,
+  SyncPlan,
+  SyncSelection,
+} from "../../../generated/public-contract.ts";
 
 const stateWords = new Map([
   ["pending", "on its way"],
@@ -8,6 +12,11 @@ const stateWords = new Map([
 
 export function nameState({ state = "" }: Pick<SyncDescription, "state">): string {
   return stateWords.get(state) ?? state;
+}
+
+export function describeSelection({ only, except }: SyncSelection): string {
+  const selected = only.length > 0 ? `Only ${only.join(", ")}` : "All";
+  return except.length > 0 ? `${selected} but ${except.join(", ")}` : selected;
 }
 
 export interface PlanRow {
