@@ -46,7 +46,7 @@ export function Readers({ secret: { name } }: SecretProps): ReactNode {
 
 function nameOf({ principal, serviceToken, sync, syncDestination }: SecretAccess): string {
   if (sync !== undefined) {
-    return `the sync ${sync} (and so whoever can read ${syncDestination ?? "its destination"})`;
+    return `the sync ${sync} (and so every reader of ${syncDestination ?? "its destination"})`;
   }
   return serviceToken === undefined ? shownName(principal) : `the service token ${serviceToken}`;
 }

@@ -24,7 +24,7 @@ export interface Place {
 export interface Block {
   readonly state: "not_checked" | "paused" | "failing";
   readonly cause: string;
-  /** Nobody has chosen it, so `doctor` and the webhooks report it. */
+  /** No person has chosen this block, so `doctor` and the webhooks report it. */
   readonly isProblem?: true;
 }
 
@@ -39,7 +39,10 @@ export function findLastRecovery(records: RecordReader): number {
   return records.get(recordTables.recoveryHold, lastHoldId)?.since ?? 0;
 }
 
-/** The region in which a sync was resumed needs no clock to tell, so a drill depends on none. */
+/**
+ * Whether the region was recovered after the sync was last resumed. If it was resumed in this
+ * region, the recoveries are compared by identity, so a wrong clock cannot make a drill write.
+ */
 export function isPausedByRecovery({ view, region }: Place, sync: Sync): boolean {
   const recoveredAt = findLastRecovery(recordsIn(view));
   if (recoveredAt === 0) return false;

@@ -65,7 +65,8 @@ async function draftSync(
   request: RequestOf<"CreateSync">,
 ) {
   const { access, identity, entropy, clock } = call.deps;
-  const { name, destination, selection: { only = [], except = [] } = {} } = request;
+  const { name, destination } = request;
+  const { only = [], except = [] } = request.selection ?? {};
   const folder = parsePrefix(request.prefix);
   const { kind, parts } = parseDestination(destination);
   const credential = parseCredential(destination, request.credential);
@@ -84,7 +85,8 @@ async function draftSync(
   };
   const named = kind.findAccount(parts)?.toLowerCase();
   const { account, ids } = await planner.identify({ ...address, account: named, ids: [] });
-  const [person, now] = [toReceiver(call, folder), clock.now()];
+  const person = toReceiver(call, folder);
+  const now = clock.now();
   const sync: Sync = {
     ...address,
     account,
@@ -104,7 +106,7 @@ async function draftSync(
   return { sync, planner };
 }
 
-/** Returns what tells this environment from a later one of its name. */
+/** Returns the suffix of the definition's ARN, which a later environment of that name lacks. */
 function requireDefinition(call: OperationCall, folder: string): string {
   enforce(call, toReadEnvironment(call, folder));
   const definition = findDefinition(call, folder);

@@ -13,7 +13,7 @@ interface OfFolder {
   readonly prefix?: string | undefined;
 }
 
-/** Whoever can read the destination gets the values, as does whoever holds a service token. */
+/** A sync gives the values to the readers of its destination, as a token does to its holder. */
 const toSend = (scope: Scope, request: OfFolder) => toIssue(scope, folderIn(request), "read");
 const onOwnFolder = (scope: Scope, request: OfFolder) => [onFolder(scope, folderIn(request))];
 

@@ -31,9 +31,9 @@ export class SyncScheduler {
   readonly opener: Opener;
   readonly #deps: SchedulerDeps;
   readonly #job: BackgroundJob;
-  /** By the ID of the sync. */
+  /** Maps the ID of each sync to its runner. */
   #runners = new Map<string, Runner>();
-  /** By account. One pass at a time goes to an account, as GitHub asks of its clients. */
+  /** Maps an account to its pass. GitHub asks its clients to send one request at a time. */
   readonly #passes = new Map<string, Promise<void>>();
   /** This node has created these syncs in its present term, so no earlier leader has run them. */
   readonly #created = new Set<string>();
@@ -64,7 +64,7 @@ export class SyncScheduler {
     this.#created.add(id);
   }
 
-  /** Returns the runners, as of the present state. It is empty unless this node may run syncs. */
+  /** Returns the runners of the present state. A node that may not run syncs has none. */
   async load(): Promise<ReadonlyMap<string, Runner>> {
     const loading = this.#loading.then(() => this.#load());
     this.#loading = loading.catch(() => undefined);

@@ -43,7 +43,7 @@ export async function findMissingGrant(client: Client): Promise<MissingGrant | u
   return { remedy: { request, command, mayGrant } };
 }
 
-/** For the command line. */
+/** Returns the warning that the command line prints. */
 export function describeMissingGrant({ remedy }: MissingGrant): string {
   if (remedy === undefined) return `${incompleteWithoutGrant} ${signInAsReader}`;
   const action = remedy.mayGrant ? "run" : "have an administrator run";

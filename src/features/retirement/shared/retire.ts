@@ -36,7 +36,7 @@ export interface Outcome {
 
 interface Options {
   readonly overrideProtection: boolean;
-  /** Is called after each removal, so that a caller knows what was done if a later step fails. */
+  /** This reports each removal, so that a caller knows what was done if a later step fails. */
   readonly onRemoved?: (items: readonly PlannedItem[]) => void;
 }
 
@@ -97,7 +97,7 @@ function describeFailure(region: string, code: string, { message }: Error): stri
   }
   if (code === "access_denied") return message;
   const forget = quotedCommand("region forget", region);
-  return `${message.replace(/\.?$/, ".")} Repeat the retirement when it is back. If it is lost for good, an administrator first runs ${forget}.`;
+  return `${message.replace(/\.?$/, ".")} Repeat the retirement when it is back. If it is permanently lost, an administrator first runs ${forget}.`;
 }
 
 function placeIn(region: string, item: Item): PlannedItem {

@@ -21,6 +21,8 @@ import {
 const tagKey = "holdfast-sync";
 const current = "AWSCURRENT";
 const maxBytes = 65_536;
+/** No version has this ID, so a name with this stamp counts as edited. */
+const noStamp = "";
 
 const versionSchema = z.object({
   VersionId: z.string().regex(/^[\w-]{1,64}$/),
@@ -153,12 +155,13 @@ function open(target: Target): Store {
       }
       if (secret?.RotationEnabled) throw new SyncError("lasting", "AWS rotates that secret.");
       observed = { exists: secret !== undefined, versionId: version?.VersionId };
-      const [values, stamp] = [parseValues(version), version?.VersionId ?? ""];
+      const values = parseValues(version);
+      const stamp = version?.VersionId ?? noStamp;
       // The values can be read back, so they serve as digests. They never enter the tag.
       const names = Array.from(
         parseValues(isOwn(last) ? last : undefined),
         ([name, digest]) =>
-          [name, { digest, stamp: values.get(name) === digest ? stamp : "" }] as const,
+          [name, { digest, stamp: values.get(name) === digest ? stamp : noStamp }] as const,
       );
       const text = secret?.Tags?.find(({ Key }) => Key === tagKey)?.Value;
       const ledger = parseLedger(text);

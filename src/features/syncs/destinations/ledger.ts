@@ -40,8 +40,9 @@ export function formatLedger({ sync, region, epoch, date, isNew, names }: Ledger
 }
 
 export function parseLedger(text: string | undefined): Ledger | undefined {
-  const [start, sync, region, epoch, date, isNew] = header.exec(text ?? "") ?? [];
-  if (text === undefined || start === undefined || !sync || !region) return undefined;
+  if (text === undefined) return undefined;
+  const [start, sync, region, epoch, date, isNew] = header.exec(text) ?? [];
+  if (start === undefined || !sync || !region) return undefined;
   const names = new Map<string, Written>();
   for (const entry of text.slice(start.length).split(" ").slice(1)) {
     const [, name, digest, stamp] = /^(\w{1,256}):(\w{1,32}):(\w{1,32})$/.exec(entry) ?? [];
