@@ -39,6 +39,16 @@ describe("a write of another client of grpc-js", () => {
     assert.deepEqual(metadata.get("grpc-retry-pushback-ms"), ["4000"]);
   });
 
+  it("gets that status too if the program has a user agent of its own", async () => {
+    await using region = await serveRejecting({ count: 1, isMoving: true });
+    using plain = new PlainCalls(region, { "grpc.primary_user_agent": "shop/1.0" });
+
+    const { metadata } = await plain.call(putMethod, put);
+
+    assert.deepEqual(metadata.get("holdfast-refusal"), ["replica_read_only"]);
+    assert.deepEqual(metadata.get("grpc-retry-pushback-ms"), ["4000"]);
+  });
+
   it("keeps its status outside a move", async () => {
     await using region = await serveRejecting({ count: 1, isMoving: false });
     using plain = new PlainCalls(region);

@@ -91,6 +91,7 @@ export async function startMoveWriters(deployment: Deployment): Promise<MoveWrit
     { ...access, host: balancer },
     {
       "grpc.service_config": serviceConfig,
+      "grpc.primary_user_agent": "shop/1.0",
     },
   );
   // The library retries until its deadline, which must not depend on how busy the machine is.

@@ -154,7 +154,8 @@ export function chooseMoveHandling({
   unlessOnHold,
 }: Pick<RequestHead, "origin" | "unlessOnHold">): MoveHandling {
   if (unlessOnHold === true) return "reroute";
-  return origin.userAgent?.startsWith("grpc-node-js/") === true ? "retry" : "wait";
+  // A program's `grpc.primary_user_agent` comes before the name of its library.
+  return /(?:^| )grpc-node-js\//.test(origin.userAgent ?? "") ? "retry" : "wait";
 }
 
 /** The trailers have no space for the denials of a whole batch. The last one ended the call. */
