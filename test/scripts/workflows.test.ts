@@ -19,6 +19,7 @@ const files = readdirSync(folder).map((name) => join(folder, name));
 const callers: Readonly<Record<string, readonly [file: string, call: RegExp]>> = {
   // This script is what runs the tests.
   ".ci/run": [".ci/run", /^npm test /m],
+  ".ci/audit": ["test/scripts/audit.test.ts", /"\.ci\/audit"/],
   "npm pack": ["test/support/installed-package.ts", /npm\(checkout, \["pack"/],
   "npm run package": ["test/support/built-executable.ts", /"npm", \["run", "package"/],
   "docker build": ["test/cluster/container-image.test.ts", /"cluster\/container"/],
