@@ -1,12 +1,12 @@
 # From the root of a clone:
 #   npm pack --pack-destination cluster/container
-#   docker build --tag holdfast:0.8.0 cluster/container
+#   docker build --tag holdfast:0.9.0 cluster/container
 
 # Needs glibc, a shell, Node.js and npm; and either tini or apt-get.
 ARG BASE=docker.io/library/node:22-bookworm-slim
 FROM ${BASE}
 
-ARG PACKAGE=holdfast-0.8.0.tgz
+ARG PACKAGE=holdfast-0.9.0.tgz
 COPY ${PACKAGE} /tmp/holdfast.tgz
 
 RUN command -v tini || { apt-get update && apt-get install --yes --no-install-recommends tini \

@@ -8,7 +8,7 @@ x-environment: &environment
   HOLDFAST_BACKUP_TO: /var/backups/holdfast
 
 x-node: &node
-  image: ${IMAGE:-holdfast:0.8.0}
+  image: ${IMAGE:-holdfast:0.9.0}
   environment: *environment
   secrets: [cluster-secret]
   restart: unless-stopped
