@@ -11,8 +11,15 @@ import { brokenLinks, readPages, regenerate } from "../../scripts/docs/pages.ts"
 import { sections } from "../../scripts/docs/sections.ts";
 import { serviceConfig, serviceConfigFile } from "../../scripts/docs/service-config.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
+import { objectionMeanings } from "../../src/features/rotation/shared/objections.ts";
 
 const root = packageFolder();
+
+function membersOf(file: string, name: string): string[] {
+  const source = readFileSync(join(root, file), "utf8");
+  const [body = ""] = RegExp(`^export interface ${name}\\b.*?^}`, "ms").exec(source) ?? [];
+  return body.match(/(?<=^ {2}readonly )\w+/gm) ?? assert.fail(`${file} declares ${name}`);
+}
 
 describe("the manual", () => {
   const pages = readPages(root);
@@ -99,6 +106,37 @@ describe("the manual", () => {
       long.map((text) => text.slice(0, 5)),
       [],
     );
+  });
+
+  it("names no more than 25 changes of a release, from 0.9.0 on", () => {
+    const [since = ""] = (pages.get("CHANGELOG.md") ?? "").split(/^## 0\.8\.0$/m);
+    const releases = since.split(/^## /m).slice(1);
+
+    assert.notDeepEqual(releases, []);
+    for (const text of releases) {
+      const items = text.match(/^ *- /gm) ?? [];
+      assert.ok(items.length <= 25, `${text.slice(0, 5)} has ${items.length} items`);
+    }
+  });
+
+  it("describes every hook of a feature", () => {
+    const hooks = [
+      ...membersOf("src/core/feature/feature.ts", "Feature"),
+      ...membersOf("src/core/feature/feature.ts", "Running"),
+      ...membersOf("src/core/services/extensions.ts", "Environments"),
+    ];
+    const page = pages.get("docs/internals/architecture.md") ?? "";
+
+    assert.deepEqual(
+      hooks.filter((hook) => !page.includes(`\`${hook}\``)),
+      [],
+    );
+  });
+
+  it("lists every objection to a rotation", () => {
+    const listed = pages.get("docs/reference/objections.md")?.match(/(?<=^- \*\*`)\w+/gm);
+
+    assert.deepEqual(listed, Object.keys(objectionMeanings));
   });
 
   it("has no broken link", () => {

@@ -68,7 +68,8 @@ describe("the recipe", () => {
   it("for pods restarts the program with a new value", async () => {
     const [script = ""] = blocksOf("docs/guides/restart-pods.md", "sh");
     const [spec = ""] = blocksOf("docs/guides/restart-pods.md", "yaml");
-    const register = "holdfast access provider put kubernetes --issuer URL --audience holdfast";
+    const register =
+      "holdfast access provider put kubernetes --issuer URL --audience holdfast --for-owners";
     const cluster = await setUp(`${register}\n${script}`);
     const token = await cluster.jwt({ sub: "system:serviceaccount:shop:web" });
     writeFileSync(join(node.folder, "token"), token);

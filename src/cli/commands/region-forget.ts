@@ -1,4 +1,4 @@
-// `holdfast region forget`: ends the trust in a region that is lost for good, or was stolen.
+// `holdfast region forget`: ends the trust in a region that is lost permanently, or was stolen.
 import type { Command } from "commander";
 import { iamName } from "../../base/arn.ts";
 import { printErr } from "../../base/terminal.ts";
@@ -16,7 +16,7 @@ import { arnsStopWorking, describeUsedKeys } from "./used-keys.ts";
 
 export const forgetCommand = command(
   "region forget",
-  "stop trusting a region that is lost for good, or was stolen",
+  "stop trusting a region that is lost permanently, or was stolen",
   "eu-west-1 --dry-run",
   "us-east-1 --stolen",
 )
