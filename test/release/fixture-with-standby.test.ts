@@ -18,6 +18,7 @@ import {
   observeShared,
   type Level18,
 } from "./level-18-contents.ts";
+import { observeHistory, observeLevel19, serveGitHub, type Level19 } from "./level-19-contents.ts";
 import { assertIncludes, observeNodeFiles } from "./observations.ts";
 
 let cli: string;
@@ -171,3 +172,43 @@ function testRelease080(install: () => Promise<string>): void {
     await assertDecrypts(site, stored(), ["first", "second", "stranded"]);
   });
 }
+
+describe("what release 0.9.0 stored", () => {
+  copyBeforeEach("0.9.0");
+  const stored = () => observed as typeof observed & Level19;
+
+  it("is read without a server", async () => {
+    assertIncludes(await observeNodeFiles(cli, home.path), observed["files"]);
+  });
+
+  it("is served unchanged, and its sync goes on in both regions", async () => {
+    await using served = await serveGitHub(stored().destination);
+    const arrives = (PORT: string) =>
+      until("GitHub has the change", async () => served.github.values().get("PORT") === PORT);
+    await using _node = await site.start("node");
+    await using _standby = await site.start("standby");
+    assertIncludes(await observeHistory(site), observed["regional"]);
+    for (const profile of [{}, inStandby]) {
+      assertIncludes(await observeLevel19(site, stored(), profile), observed["shared"]);
+    }
+
+    await site.holdfast("set -e shop/prod/ PORT=3001 --yes");
+    await arrives("3001");
+    await site.holdfast("region switchover --yes");
+    await site.holdfast("set -e shop/prod/ PORT=3002 --yes", inStandby);
+    await arrives("3002");
+  });
+
+  it("is restored from its backup, and its sync waits until it is resumed", async () => {
+    await using served = await serveGitHub(stored().destination);
+    await using _node = await restore();
+    await site.holdfast("cluster resume --yes");
+    assertIncludes(await observeHistory(site), observed["regional"]);
+    assertIncludes(await observeLevel19(site, stored()), observed["shared"]);
+    assert.deepEqual(served.requests, []);
+
+    await site.holdfast("sync resume actions -e shop/prod/ --yes");
+
+    assert.match(await site.holdfast("sync run actions -e shop/prod/"), /current/);
+  });
+});

@@ -12,6 +12,7 @@ import { observeProject, outputOf, writeProject } from "./project-contents.ts";
 const places = {
   node: { region: primaryRegion, host: "127.0.216.1" },
   standby: { region: replicaRegion, host: "127.0.216.2" },
+  lost: { region: "ap-south-1", host: "127.0.216.4" },
 };
 
 type Place = keyof typeof places;

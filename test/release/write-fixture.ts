@@ -8,6 +8,7 @@
 // - 0.6.0: all of that with definitions, proposals, a standby and an offline copy.
 // - 0.7.0: two regions with sites, shares, both forms of audit record and an open takeover.
 // - 0.8.0: two regions with protection, an owner, a service token and keys that applications use.
+// - 0.9.0: two regions that answer for a lost one, with a trusted workload and a sync.
 //
 // A version whose commit is not yet listed is written by this checkout's build.
 //
@@ -40,6 +41,7 @@ import {
 import { Site, writeLevel16 } from "./level-16-contents.ts";
 import { writeLevel17 } from "./level-17-contents.ts";
 import { writeLevel18 } from "./level-18-contents.ts";
+import { writeLevel19 } from "./level-19-contents.ts";
 import {
   observeFiles,
   observeNode,
@@ -83,6 +85,7 @@ const writers = {
   "0.6.0": () => writeNodeWithStandby(writeLevel16),
   "0.7.0": () => writeNodeWithStandby(writeLevel17),
   "0.8.0": () => writeNodeWithStandby(writeLevel18),
+  "0.9.0": () => writeNodeWithStandby(writeLevel19),
 };
 keep("observed.json", JSON.stringify(await writers[version as keyof typeof writers]()));
 

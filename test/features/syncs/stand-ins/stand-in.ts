@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { loopbackCertificate } from "../../../support/test-certificates.ts";
+import { loopbackCertificate, type TestCertificate } from "../../../support/test-certificates.ts";
 
 export interface Request {
   readonly method: string;
@@ -63,9 +63,20 @@ export interface Served extends AsyncDisposable {
 /** Throws if an exchange does not fit the maker's schema. */
 export type Check = (request: Request, response: Response) => void;
 
+/** Stored data names a destination's address and its CA, so a fixture's stand-in keeps both. */
+export interface Place {
+  readonly host?: string;
+  readonly port?: number;
+  readonly certificate?: TestCertificate;
+}
+
 /** Disposing throws the first error of `check`. */
-export async function serve(standIn: Pick<StandIn, "respond">, check?: Check): Promise<Served> {
-  const certificate = await loopbackCertificate();
+export async function serve(
+  standIn: Pick<StandIn, "respond">,
+  check?: Check,
+  { host = "127.0.0.1", port = 0, ...place }: Place = {},
+): Promise<Served> {
+  const certificate = place.certificate ?? (await loopbackCertificate());
   const faults: unknown[] = [];
   const server = createServer(certificate, (incoming, outgoing) => {
     void text(incoming).then((body) => {
@@ -89,9 +100,9 @@ export async function serve(standIn: Pick<StandIn, "respond">, check?: Check): P
       outgoing.end(response.json === undefined ? undefined : JSON.stringify(response.json));
     });
   });
-  await once(server.listen(0, "127.0.0.1"), "listening");
+  await once(server.listen(port, host), "listening");
   const served: Served = {
-    url: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    url: `https://${host}:${(server.address() as AddressInfo).port}`,
     ca: certificate.cert,
     requests: [],
     async [Symbol.asyncDispose]() {
