@@ -1,4 +1,7 @@
 // `holdfast rename`: shows the plan of a rename, asks, and applies it as one batch.
+import { breakMessage } from "../../features/environments/shared/effect.ts";
+import { describeCrossings } from "../../features/environments/shared/effect-findings.ts";
+import type { BatchEffect } from "../../generated/public-contract.ts";
 import type { Command } from "commander";
 import { isVariableName } from "../../features/environments/shared/changes.ts";
 import { fetchDefinitions } from "../../features/environments/shared/read-definitions.ts";
@@ -54,13 +57,20 @@ export async function renameVariable(
   const around = (await Promise.all(sessions.map(listsAround))).flat();
   const lists = [...new Map(around.map((list) => [list.join(), list])).values()];
   const mustResolve = force ? undefined : changes;
+  const refuseBreak = (message: string): never => {
+    const hint = adviseOnReferences(sessions, changes, rename);
+    throw new CommandFailure("variable_rejected", `Nothing was changed. ${message}`, hint);
+  };
   const checked = await checkChanges(client, changes, { lists, mustResolve }, self).catch(
     (error: unknown) => {
       if (!isBreak(error)) throw error;
-      const hint = adviseOnReferences(sessions, changes, rename);
-      throw new CommandFailure("variable_rejected", `Nothing was changed. ${error.message}`, hint);
+      return refuseBreak(error.message);
     },
   );
+  // Elsewhere the override of protection also accepts a break, but every rename there needs it.
+  const broken = force ? undefined : checked.effect && breakMessage(checked.effect);
+  if (broken !== undefined) refuseBreak(broken);
+  requireSameCopies(checked.effect, rename);
   const openings = await describeOpenings(first, wanted, rename);
   const rows = rowsOf(wanted, rename);
   const summary = (verb: string): string => `${verb} ${rename.from} to ${rename.to}.`;
@@ -109,10 +119,28 @@ function adviseOnReferences(
         quotedCommand("env update", home, { removeUse: used, use: folderOf(used) + to }),
       ),
   );
-  const anyUpdate = quotedCommand("env update", "ENVIRONMENT", { removeUse: "OLD", use: "NEW" });
-  const update =
-    updates.join(" and ") || `${anyUpdate} if that environment has ${from} under "uses"`;
-  return `First set each variable that refers to ${from} there to a plain value, and repeat the rename. Then run ${update}, and let the variable refer to ${to}.`;
+  if (updates.length === 0) {
+    return `First add ${to} with the same value, and let those variables refer to it. Then remove ${from}.`;
+  }
+  return `First set each variable that refers to ${from} there to a plain value, and repeat the rename. Then run ${updates.join(" and ")}, and let the variable refer to ${to}.`;
+}
+
+/** Throws if a sync would start or stop copying the value, because it selects by name. */
+function requireSameCopies(effect: BatchEffect | undefined, { from, to }: Rename): void {
+  for (const { folders, syncs } of effect?.environments ?? []) {
+    for (const sync of syncs) {
+      const [crossing] = describeCrossings(sync);
+      if (crossing === undefined) continue;
+      const environment = folders.at(-1);
+      const update = quotedCommand("sync update", String(sync.name), { environment });
+      const flag = sync.exposed.length > 0 ? "--except" : "--only";
+      throw new CommandFailure(
+        "variable_rejected",
+        `Nothing was changed: in ${environment}, ${crossing}`,
+        `An owner first runs ${update} with ${flag}, and lists ${to} beside ${from} and the other names.`,
+      );
+    }
+  }
 }
 
 /** Names the grants on exactly the new secrets, as far as the caller may list them. */

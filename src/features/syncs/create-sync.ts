@@ -141,5 +141,7 @@ async function requireFreeDestination(call: OperationCall, sync: Sync): Promise<
   const which = maySeeWhole(call, other)
     ? `The sync ${other.name} of ${other.folder}`
     : "Another sync";
-  throw rejected(`${which} has that destination, and a destination has only one sync.`);
+  throw rejected(
+    `${which} has that destination, and a destination has only one sync. To replace it, delete that sync but not its copies, and create this one with --adopt.`,
+  );
 }

@@ -123,6 +123,15 @@ describe("a rename", () => {
     assert.equal(await space.stored("prod/"), '{"NEW":"p"}');
   });
 
+  it("stops at a reference in a protected environment, also with the override", async () => {
+    await addPreview({ "previews/1/COPY": url });
+    await node.client.setEnvironmentProtection({ name: idOf("previews/1/"), isProtected: true });
+
+    for (const flags of ["--dry-run", "--yes --override-protection"]) {
+      await assertRefused(flags, /previews\/1\/.*COPY[^]*First add NEW with the same value/);
+    }
+  });
+
   it("gives the steps for a reference from one environment to another", async () => {
     await storeAll(node.client, { [idOf("prod/.environment")]: { uses: [idOf("dev/OLD")] } });
     await space.store({ "prod/FAR": "{{holdfast:APP/dev/OLD}}" });

@@ -160,6 +160,23 @@ describe("the sync commands", () => {
         assert.deepEqual(held(), { A: "later", FOREIGN: "theirs" });
       });
 
+      it("stops a rename until the new name is left out too", async () => {
+        const rename = `rename B C -e ${folder} --yes`;
+        assert.match(await fails(rename), /will copy C[^]*sync update copy/);
+
+        await type(`sync update ${named} --except B C --yes`);
+        await type(rename);
+
+        assert.match(await type(`sync run ${named}`), /is current/);
+        assert.deepEqual(held(), { A: "later", FOREIGN: "theirs" });
+      });
+
+      it("says how to move the sync to another environment", async () => {
+        await define(`${kind}/next/`, "A=next");
+        const second = toCreate(`${kind}/next/`, standIn.destination, served.url);
+        assert.match(await fails(second, standIn.credential), /delete that sync.*--adopt/);
+      });
+
       it("stops when the destination is disallowed", async () => {
         const printed = await type(`sync disallow ${kind}:acme --url ${served.url}`);
         assert.match(printed, /have stopped: 1/);

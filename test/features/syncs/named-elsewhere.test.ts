@@ -100,6 +100,18 @@ describe("a sync in the reports of other features", () => {
     ]);
   });
 
+  it("warns in that plan if a rename moves a variable into its selection", async () => {
+    const rows = await planChange({ "shop/prod/PORT": undefined, "shop/prod/HTTP_PORT": "3000" });
+    assert.match(rows.join(), /the sync web will copy HTTP_PORT, although it leaves out/);
+  });
+
+  it("warns in that plan if a rename moves a variable out of its selection", async () => {
+    await as().updateSync({ ...web, selection: { only: ["DB_URL"], except: [] } });
+    const rows = await planChange({ "shop/prod/DB_URL": undefined, "shop/prod/URL": "1" });
+    await as().updateSync({ ...web, selection: { only: [], except: ["PORT"] } });
+    assert.match(rows.join(), /the sync web will not copy URL/);
+  });
+
   it("has its name in the plan of a change that locks it out", async () => {
     await world.save({ "common/HOST": "127.0.0.1" });
     const rows = await planChange({ "shop/prod/.environment": '{"include":["common/"]}' });

@@ -9,6 +9,7 @@
 // locked-out readers, the finding "3 more readers may be locked out" is itself a lock-out.
 import { someOf } from "../../../base/text.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import type { ReachedSync } from "../../../generated/public-contract.ts";
 import type {
   AffectedEnvironment,
   AffectedVariable,
@@ -136,12 +137,23 @@ export function* describeChanges(environment: AffectedEnvironment): Generator<Fi
 }
 
 export function* describeSyncs({ syncs }: AffectedEnvironment): Generator<Finding> {
-  for (const { name, destination, isStopped, deleted } of syncs) {
+  for (const sync of syncs) {
+    const { name, destination, isStopped, deleted } = sync;
     const deletions = deleted.length > 0 ? `, and deletes ${formatList(deleted)} there` : "";
     const text = isStopped
       ? `the sync ${name} has stopped, so ${destination} does not get this change yet`
       : `the sync ${name} copies this change to ${destination}${deletions}`;
     yield { kind: "change", text };
+    for (const each of describeCrossings(sync)) yield { kind: "warning", text: each };
+  }
+}
+
+export function* describeCrossings({ name, exposed, dropped }: ReachedSync): Generator<string> {
+  if (exposed.length > 0) {
+    yield `the sync ${name} will copy ${formatList(exposed)}, although it leaves out a variable that this change removes`;
+  }
+  if (dropped.length > 0) {
+    yield `the sync ${name} will not copy ${formatList(dropped)}, because it selects variables by name`;
   }
 }
 

@@ -47,7 +47,7 @@ export function describeLeftCopies({ destination, copies }: SyncDescription, led
     copies.length > 0
       ? `These copies stay at ${destination}: ${copies.join(", ")}.`
       : `Whatever it has copied stays at ${destination}.`;
-  return `${what} So does ${ledger}. Delete them there, and revoke the sync's credential.`;
+  return `${what} So does ${ledger}. Unless another sync will take them over, delete them there, and revoke the sync's credential.`;
 }
 
 export const oldPasswordWarning =
