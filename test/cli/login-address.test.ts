@@ -90,6 +90,7 @@ describe("holdfast login with an address", () => {
 
     assert.match((await type("login", "", { HOLDFAST_TOKEN: token() })).stderr, /is not sent/);
     assert.match((await type("login --token-stdin", token())).stderr, /address was not accepted/);
+    assert.match((await type("secret list")).stderr, /not logged in[^]*add --profile default/);
     await type("login", `yes\nyes\n${token()}`);
     const { exitCode, stderr } = await type("secret list");
     await type("logout");

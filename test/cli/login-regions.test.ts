@@ -22,6 +22,11 @@ async function succeeds(running: Promise<Run>): Promise<string> {
   return stdout;
 }
 
+/** A login to another host name shares no CA file with one to 127.0.0.1. */
+function aliasOf(node: DevNode): string {
+  return setting(node, "AWS_ENDPOINT_URL_SECRETS_MANAGER").replace("127.0.0.1", "localhost");
+}
+
 describe("a login to an address that moves between regions", function () {
   this.bail(true);
   let us: DevNode;
@@ -100,6 +105,14 @@ describe("a login to an address that moves between regions", function () {
       await succeeds(as(person, login, token));
     }
     assert.equal(readFileSync(caFileOf(us), "utf8"), ownFile);
+  });
+
+  it("says at the standby's own address that an earlier login trusts its CA", async () => {
+    const there = `login ${setting(eu, "AWS_ENDPOINT_URL_SECRETS_MANAGER")} --token-stdin`;
+    await succeeds(as("moved", `login ${aliasOf(us)} --token-stdin`, `yes\n${token}`));
+
+    assert.match((await as("moved", there, "no\n")).stderr, /Your profile "default" trusts it/);
+    assert.doesNotMatch((await as("stranger", there, "no\n")).stderr, /Your profile/);
   });
 
   it("makes no further call while the CAs stay the same", async () => {

@@ -216,6 +216,19 @@ function bundlesOf(file: string, endpoints: readonly string[]): Set<string> {
   return new Set(learned.length === 0 ? [ca] : learned);
 }
 
+/**
+ * After a failover, the person may sign in at the standby's own address. A CA that one server has
+ * named must not vouch for another address by itself, so they are told of it, and still asked.
+ */
+function describeOtherTrust(ca: X509Certificate): string | undefined {
+  for (const [name, { caFile, endpoint }] of readProfiles().byName) {
+    const bundles = caFile === undefined ? [] : [...bundlesOf(caFile, [endpoint])];
+    if (!bundles.some((each) => each.includes(ca.toString().trim()))) continue;
+    return `Your profile "${name}" trusts it for the region at ${endpoint} and its standbys.`;
+  }
+  return undefined;
+}
+
 /** The CAs that the person has named or accepted for this address. */
 class Trust {
   readonly #known: readonly string[];
@@ -276,7 +289,8 @@ class Trust {
         : `The certificate of ${host} is from a CA that this machine does not trust.`,
       `  ${oneLine(ca.subject.replaceAll("\n", ", "))}`,
       `  SHA-256 ${ca.fingerprint256}`,
-      `Compare that with what your administrator gets from ${quotedCommand("cluster rotate-ca", "status")}.`,
+      describeOtherTrust(ca) ??
+        `Compare that with what your administrator gets from ${quotedCommand("cluster rotate-ca", "status")}.`,
       "Type yes to trust it for Holdfast: ",
     ];
     if (!(await this.#prompt.confirm(lines.join("\n")))) {

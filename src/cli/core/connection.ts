@@ -225,8 +225,12 @@ function defaultProfile(
   const { server, name } = projectLogin(command, environment) ?? {};
   if (server === undefined) return current;
   if (name === undefined) {
+    const other =
+      current === undefined
+        ? "or choose a login with --profile"
+        : `or add --profile ${current} to use your present login, as after a failover`;
     throw new SettingsError(
-      `The project file names ${server}, where you are not logged in: run ${quotedCommand("login")}, or choose a login with --profile`,
+      `The project file names ${server}, where you are not logged in: run ${quotedCommand("login")}, ${other}`,
     );
   }
   if (name !== current && !warnedOfProject.has(command)) {
