@@ -166,8 +166,10 @@ describe("the commands that change many secrets", () => {
       stdin: "no\n",
     });
     const skipped = await holdfast(`restore --prefix rotated/ --at ${at} --skip-rotated --yes`);
+    const copied = await holdfast("copy rotated/ unrotated/ --yes");
 
     assert.match(declined.printed, warned);
+    assert.match(copied.printed, /The copies are not rotated, unlike rotated\/db/);
     assert.match(skipped.printed, /keep rotated\/db it is rotated/);
     assert.equal(await valueOf("rotated/db"), "s3cret new");
     const agreed = await holdfast("secret rollback rotated/db", {

@@ -1,8 +1,9 @@
 // `holdfast copy`: plans the changes that make one location like another.
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Command } from "commander";
 import { jsonObject } from "../../base/json-object.ts";
 import { folderOf } from "../../contract/references.ts";
-import { UsageError } from "../core/errors.ts";
+import { unlessDenied, UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { withChosenKeys, withFields, type Fields } from "./chosen-keys.ts";
 import { differences, type Difference } from "./diff.ts";
@@ -41,14 +42,18 @@ export async function copy(
     left === undefined || left.deletedDate !== undefined ? [] : [{ left, ...rest }],
   );
   if (pairs.length === 0) throw nothingAt(texts[0]);
-  const stored = withoutLeased(pairs, self).filter(({ suffix, left }) => {
-    if (!from.isPrefix || from.name === to.name || !isMarkedAsDefinition(left)) return true;
-    // Otherwise a copy of staging to production would make production inherit what staging does.
-    const folder = folderOf(to.name + suffix);
-    if (!all.some(({ right }) => live(right)?.name.startsWith(folder))) return true;
-    printWarning(`${folder} exists, so what it inherits stays as it is.`, self);
-    return false;
+  const copyable = withoutLeased(pairs, self);
+  // Otherwise a copy of staging to production would make production inherit what staging does.
+  const keptDefinitions = copyable.filter(({ suffix, left }) => {
+    if (!from.isPrefix || from.name === to.name || !isMarkedAsDefinition(left)) return false;
+    return all.some(({ right }) => live(right)?.name.startsWith(folderOf(to.name + suffix)));
   });
+  for (const pair of keptDefinitions) {
+    if (await isCopiedAlready(from, to, pair)) continue;
+    const folder = folderOf(to.name + pair.suffix);
+    printWarning(`${folder} exists, so what it inherits stays as it is.`, self);
+  }
+  const stored = copyable.filter((pair) => !keptDefinitions.includes(pair));
   const chosen: readonly (Pair & { left: ListedSecret; fields?: Fields })[] =
     options.key === undefined
       ? stored
@@ -66,14 +71,37 @@ export async function copy(
   if (options.kmsKey !== undefined && chosen.some(({ right }) => right !== undefined)) {
     printWarning("--kms-key applies to new secrets. Those that exist keep their keys.", self);
   }
-  if (options.withTags !== true) {
-    const copied = chosen.filter((_, at) => items[at]?.some(({ change }) => change));
-    warnOfLostMarks(copied, self);
-  }
+  const copied = chosen.filter((_, at) => items[at]?.some(({ change }) => change));
+  if (options.withTags !== true) warnOfLostMarks(copied, self);
+  warnOfLostRotations(copied, self);
   // A copy that still needs the original should be repaired, and a share would only hide that.
   const unshareable = from.isPrefix && from.name !== to.name ? from.name : undefined;
   const output = await applyPlan(to.client, items.flat(), { ...options, unshareable }, self);
   return partial.includes(from) ? { ...output, isFailure: true } : output;
+}
+
+/** Whether the destination has the source's definition with its paths renamed, as from `--like`. */
+async function isCopiedAlready(from: Location, to: Location, pair: Pair): Promise<boolean> {
+  const [source, target] = await Promise.all([
+    unlessDenied(valueOf(from, pair.left)),
+    unlessDenied(valueOf(to, live(pair.right))),
+  ]);
+  const renamed = source?.secretString?.replaceAll(`"${from.name}`, `"${to.name}`);
+  return renamed !== undefined && renamed === target?.secretString;
+}
+
+function warnOfLostRotations(
+  copied: readonly (Pair & { left: ListedSecret })[],
+  self: Command,
+): void {
+  const names = copied
+    .filter(({ left, right }) => left.rotationEnabled === true && right?.rotationEnabled !== true)
+    .map(({ left }) => left.name);
+  if (names.length === 0) return;
+  printWarning(
+    `The copies are not rotated, unlike ${someOf(names)}. ${quotedCommand("rotation list")} shows the schedules to set up again.`,
+    self,
+  );
 }
 
 /** The mark of a setting is a tag. */

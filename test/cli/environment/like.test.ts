@@ -52,6 +52,16 @@ describe("setting up an application", () => {
     assert.match(output, /Nothing to copy/);
   });
 
+  it("like another takes its values with a warning only where the includes differ", async () => {
+    await space.here("setup APP --like api --yes");
+    await space.here("env update dev --include shared/ --yes");
+
+    const { output } = await space.here("copy api/ APP/ --yes");
+
+    assert.match(output, /APP\/dev\/ exists, so what it inherits stays/);
+    assert.doesNotMatch(output, /APP\/prod\/ exists/);
+  });
+
   it("like another changes nothing in a dry run, or without consent", async () => {
     assert.match((await space.here("setup APP --like api --dry-run")).output, /with dev, prod\./);
     assert.notEqual((await space.here("setup APP --like api")).exitCode, 0);
