@@ -189,7 +189,10 @@ function* lintAliasAsKey(statement: PolicyStatement, context: Context): Generato
   }
 }
 
-/** A statement that manages aliases needs their ARNs beside those of the keys. */
+/**
+ * A statement that manages aliases needs their ARNs beside those of the keys. In an Allow that
+ * lists keys, a needless alias does no harm.
+ */
 function isAliasMeantAsKey(statement: PolicyStatement, context: Context): boolean {
   const actions = context.actions
     .filter(({ action, about }) => action.startsWith("kms:") && about === "resource")
@@ -199,7 +202,7 @@ function isAliasMeantAsKey(statement: PolicyStatement, context: Context): boolea
   const managesAliases = actions.some((action) => aliasActions.includes(action));
   const listsKeys =
     statement.resources.sense === "these" && reachOf(statement, "kms", "key/") !== "none";
-  return !(managesAliases && listsKeys);
+  return !(listsKeys && (managesAliases || statement.effect === "allow"));
 }
 
 export const directDecryptFix =

@@ -54,7 +54,10 @@ describe("the policy linter", () => {
       { Effect: "Deny", Action: "kms:*", Resource: "arn:aws:kms:*:*:alias/sops" },
       /^AliasAsKey: .*$/,
     ],
-    [{ Action: "kms:Encrypt", Resource: [keys, "arn:aws:kms:*:*:alias/sops"] }, /^AliasAsKey: .*$/],
+    [
+      { Effect: "Deny", Action: "kms:Encrypt", Resource: [keys, "arn:aws:kms:*:*:alias/sops"] },
+      /^AliasAsKey: .*$/,
+    ],
     [
       { Action: "kms:*", Resource: undefined, NotResource: "arn:aws:kms:*:*:alias/sops" },
       /^AliasAsKey: .*$/,
@@ -95,6 +98,12 @@ describe("the policy linter", () => {
       assert.match(lint({ ...reads, ...change }), finding);
     });
   }
+
+  it("finds nothing in an Allow that names a key beside its alias", () => {
+    const Resource = [keys, "arn:aws:kms:*:*:alias/sops"];
+
+    assert.equal(lint({ ...reads, Action: "kms:Encrypt", Resource }), "");
+  });
 
   it("finds an Allow that a Deny overrides, unless the Deny is narrower", () => {
     const deny = { Effect: "Deny", Action: "secretsmanager:Get*", Resource: "*" };

@@ -47,7 +47,10 @@ export function validatedProvider(
   before: IdentityProvider | undefined,
 ): ProviderSettings {
   if (request.issuer !== undefined) {
-    return oidcSettings({ ...request, issuer: request.issuer }, rules);
+    const { provider, issuer, audience, audiences = [] } = request;
+    const isNewPlatform = before === undefined && defaultIssuers.has(provider);
+    const usual = isNewPlatform && audiences.length === 0 ? defaultAudience : undefined;
+    return oidcSettings({ ...request, issuer, audience: audience ?? usual }, rules);
   }
   const { audience, audiences = [], authorities, keys, keysUrl, thumbprints = [] } = request;
   const issuer = findDefaultIssuer(request, before);
