@@ -89,7 +89,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   proposal_not_found: `Run ${quotedCommand("proposal list", { all: true })} to see the proposals. A failover cancels the pending ones: propose the change again.`,
   policy_malformed: validate,
   policy_too_broad: validate,
-  rotation_not_configured: `Run ${quotedCommand("secret rotate", "SECRET", { function: "FUNCTION" })} to configure it.`,
+  rotation_not_configured: `Run ${quotedCommand("secret rotate", "SECRET", { function: "FUNCTION" })} to configure it. If it only refers to a rotated login, name that login, which ${quotedCommand("rotation list")} shows.`,
   rotation_unfinished: `Run ${quotedCommand("rotation show", "SECRET")} to see why. If the target still has the old value, ${quotedCommand("rotation abandon", "SECRET")} ends that rotation.`,
   rotation_not_relinked: `Run ${quotedCommand("region status")} to see which region is missing. If you know that none has taken the secret over, add --force.`,
   region_unknown: `Run ${quotedCommand("region status")} to see the linked regions.`,

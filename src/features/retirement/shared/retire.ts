@@ -103,7 +103,8 @@ function describeFailure(region: string, code: string, { message }: Error): stri
 function placeIn(region: string, item: Item): PlannedItem {
   const [operation] = findRemoval(item) ?? [];
   const isRelayed = operation !== undefined && operations[operation].isRelayed === true;
-  const obstacle = isRelayed ? item.obstacle : (item.obstacle ?? "Run this retirement there too.");
+  const remedy = "Run this retirement there too, or repeat it here once that region has caught up.";
+  const obstacle = isRelayed ? item.obstacle : (item.obstacle ?? remedy);
   return { ...item, region, ...(obstacle !== undefined && { obstacle }) };
 }
 

@@ -17,6 +17,7 @@ import type {
   SecretChange,
 } from "../../../generated/public-contract.ts";
 import { ignoreErrorCodes } from "../../environments/shared/read-definitions.ts";
+import { isOpenObjection } from "./objections.ts";
 import {
   applyOnOlderServer,
   cannotAccept,
@@ -104,7 +105,7 @@ function readJudgement(plan: RotationPlan, response: CheckRotationResponse): Set
   const { canAccept, acceptedKeys } = response;
   const findings = response.findings
     .filter(({ verdict, objection }) => verdict !== "works" || objection?.isAccepted)
-    .map((finding) => withRisk(plan, finding))
+    .map((finding) => withOrder(plan, withRisk(plan, finding)))
     .concat(findUnusedAcceptances(plan, response));
   const failures = findings.filter(({ verdict }) => verdict === "fails");
   const risks = [...new Set(failures.flatMap(({ risk }) => risk ?? []))];
@@ -134,6 +135,14 @@ function withRisk(plan: RotationPlan, finding: RotationFinding): RotationFinding
   const { position, acceptAs } = finding.objection ?? {};
   const risk = position === undefined ? acceptAs : plan.variablesAtAliases[position]?.[0];
   return risk === undefined ? finding : { ...finding, risk };
+}
+
+/** The server suggests a reference to the login, which a first set-up has yet to create. */
+function withOrder({ login, undo }: RotationPlan, finding: RotationFinding): RotationFinding {
+  const isCopy = isOpenObjection(finding) && finding.objection?.code === "copy";
+  if (!isCopy || undo.action !== "delete") return finding;
+  const order = `${login} exists only after the set-up, so accept this now, and replace it before the first rotation.`;
+  return { ...finding, sentence: `${finding.sentence} ${order}` };
 }
 
 const notGuarded = {

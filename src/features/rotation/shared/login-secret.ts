@@ -7,6 +7,7 @@
 //
 // The folder may already have a secret for this account that is rotated or has the same password.
 // The plan then reuses it, and keeps its user and password, so a set-up can be repeated safely.
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import type { SecretChange } from "../../../generated/public-contract.ts";
 import { engineOf, stemOf, type Engine } from "../../environments/shared/engines.ts";
 import {
@@ -154,7 +155,11 @@ function requireLogin(
     logins.find(({ password }) => password?.variable === name) ??
     logins.find(({ password }) => password?.value === value);
   if (found !== undefined) return found;
-  throw new SetupRejected(`${name} is no database login in a supported form`, formAdvice);
+  const random = quotedCommand("secret rotate", "SECRET", { function: "random-value", every: 30 });
+  throw new SetupRejected(
+    `${name} is no database login in a supported form`,
+    `${formAdvice} For a value without a database, such as a session key, run ${random}.`,
+  );
 }
 
 /** Applies the operator's choices to the stored fields. A new secret starts from the variable. */
