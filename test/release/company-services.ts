@@ -7,8 +7,10 @@ import { sdkFor } from "../system/sdk-client.ts";
 import { eventually } from "../support/waiting.ts";
 import { publicUrl, us, type Company, type Region, type Shell, type Variables } from "./company.ts";
 
-export const services = ["shop", "billing", "mail"] as const;
-export type Service = (typeof services)[number];
+export type Service = "shop" | "billing" | "mail";
+
+/** The services that have not been retired. */
+export const services: Service[] = ["shop", "billing", "mail"];
 
 /** What production should hold now. A chapter that changes a variable says so here. */
 export const production: Record<Service | "shared", Variables> = {

@@ -27,7 +27,7 @@ const hosts = {
 export const publicUrl = `https://${hosts.public}:7401`;
 
 export class Company implements AsyncDisposable {
-  /** The `holdfast` that everyone has installed. */
+  /** The `holdfast` that everyone has installed: a script for Node.js, or an executable. */
   command: string;
   readonly nodes = new Map<Region | Site, Background>();
   readonly #home: string;
@@ -47,6 +47,19 @@ export class Company implements AsyncDisposable {
   constructor(home: string, command: string) {
     this.#home = home;
     this.command = command;
+  }
+
+  get #program(): readonly [string, ...string[]] {
+    return this.command.endsWith(".js") ? [process.execPath, this.command] : [this.command];
+  }
+
+  /** The installed command, as a line of shell begins with it. */
+  get quotedCommand(): string {
+    return this.#program.map((word) => `'${word}'`).join(" ");
+  }
+
+  pathOf(file: string): string {
+    return join(this.#home, file);
   }
 
   read(file: string): string {
@@ -79,17 +92,21 @@ export class Company implements AsyncDisposable {
     return this.#serve(region, `init --region ${region} --host-name ${hosts.public}`);
   }
 
-  async addSite(site: Site, token: string): Promise<void> {
+  async addSite(site: Site, token: string, settings: object): Promise<void> {
     this.#sites.add(site);
     await this.#serve(site, `join ${token} --site ${site}`);
     await this.stop(site, "SIGTERM");
-    this.configure(site, { console: { url: publicUrl } });
+    this.configure(site, {
+      console: { url: publicUrl },
+      rotation: { plainOnLoopback: true },
+      ...settings,
+    });
     await this.#serve(site, `join ${token}`);
   }
 
   async #serve(name: Region | Site, command: string): Promise<void> {
     const words = `server ${command} --advertise ${hosts[name]} --data-dir ${name}`.split(" ");
-    const node = new Background([process.execPath, this.command, ...words], {}, this.#home);
+    const node = new Background([...this.#program, ...words], {}, this.#home);
     this.nodes.set(name, node);
     await node.prints(/Holdfast is ready/);
   }
@@ -139,7 +156,7 @@ export class Company implements AsyncDisposable {
   begin(person: string, line: string, variables: Variables = {}): Background {
     const HOME = join(this.#home, "people", person);
     mkdirSync(HOME, { recursive: true });
-    const holdfast = `holdfast() { exec '${process.execPath}' '${this.command}' "$@"; }`;
+    const holdfast = `holdfast() { exec ${this.quotedCommand} "$@"; }`;
     const environment = { HOME, AWS_EC2_METADATA_DISABLED: "true", ...variables };
     return new Background(
       ["bash", "--norc", "-ec", `exec 2>&1; ${holdfast}; ${line}`],

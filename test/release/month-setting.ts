@@ -1,8 +1,10 @@
 // The people and the programs of month.test.ts, and the check that follows each of its chapters.
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import { after, before, it } from "mocha";
 import type { Background } from "../cli/background.ts";
 import { requireSops } from "../features/encryption/programs.ts";
+import type { GitHubStandIn } from "../features/syncs/stand-ins/github.ts";
 import { postgresServer } from "../support/postgres-server.ts";
 import { ScriptedProvider } from "../support/scripted-provider.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
@@ -35,6 +37,10 @@ export const inUse: {
   deployToken?: string;
   /** The content of `billing/settings.enc.yaml`. */
   settings?: string;
+  /** What GitHub Actions gives the job that releases the shop, which has no stored secret. */
+  releaseJob?: Variables;
+  /** The shop's secrets at GitHub, which a sync keeps current. */
+  copies?: GitHubStandIn;
 } = {};
 
 const resources: AsyncDisposable[] = [];
@@ -43,7 +49,7 @@ let sopsProgram: string;
 /** Adds the hooks that create both regions on 0.5.0, and that end everything. */
 export function setTheScene(): void {
   before(async function () {
-    if (!(["0.5.0", "0.6.0", "0.7.0"] as const).every(hasReleasedCommit)) {
+    if (!(["0.5.0", "0.6.0", "0.7.0", "0.8.0"] as const).every(hasReleasedCommit)) {
       console.warn("      not run: a release's commit is missing: git fetch --unshallow");
       this.skip();
     }
@@ -135,6 +141,7 @@ export async function checkProduction(): Promise<void> {
       ]),
   );
   await database.logIn(production.shop["DATABASE_URL"] ?? "");
+  await checkCopies();
   const { shopServer } = inUse;
   if (shopServer === undefined) return;
   const serving = `Serving with ${production.shop["DATABASE_URL"]} ${production.shop["PORT"]}.`;
@@ -145,11 +152,25 @@ export async function checkProduction(): Promise<void> {
 }
 
 async function checkDeployment(region: Region): Promise<void> {
-  if (inUse.deployToken === undefined) return;
-  const pipeline = company.withToken("deploy", inUse.deployToken, region);
+  const { deployToken: HOLDFAST_TOKEN, releaseJob } = inUse;
   const expected = `${production.shop["PORT"]}\n${production.shared["SENTRY_KEY"]}\n`;
-  await untilItPrints(expected, () =>
-    pipeline("holdfast run -e shop/prod/ --no-mask -- printenv PORT SENTRY_KEY 2>/dev/null"),
+  for (const variables of [HOLDFAST_TOKEN && { HOLDFAST_TOKEN }, releaseJob]) {
+    if (!variables) continue;
+    const pipeline = company.shell("deploy", { ...company.addressOf(region), ...variables });
+    await untilItPrints(expected, () =>
+      pipeline("holdfast run -e shop/prod/ --no-mask -- printenv PORT SENTRY_KEY 2>/dev/null"),
+    );
+  }
+}
+
+async function checkCopies(): Promise<void> {
+  const { copies } = inUse;
+  if (copies === undefined) return;
+  const expected = { NPM_TOKEN: "foreign", ...production.shared, ...production.shop };
+  const found = () => Object.fromEntries(copies.values());
+  await eventually(
+    () => isDeepStrictEqual(found(), expected),
+    () => JSON.stringify({ found: found(), expected }),
   );
 }
 
