@@ -1,6 +1,5 @@
 // `holdfast rename`: shows the plan of a rename, asks, and applies it as one batch.
 import { breakMessage } from "../../features/environments/shared/effect.ts";
-import { describeCrossings } from "../../features/environments/shared/effect-findings.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import type { Command } from "commander";
 import { isVariableName } from "../../features/environments/shared/changes.ts";
@@ -67,7 +66,7 @@ export async function renameVariable(
       return refuseBreak(error.message);
     },
   );
-  // Elsewhere the override of protection also accepts a break, but every rename there needs it.
+  // Every rename in a protected environment needs the override, so only --force accepts a break.
   const broken = force ? undefined : checked.effect && breakMessage(checked.effect);
   if (broken !== undefined) refuseBreak(broken);
   requireSameCopies(checked.effect, rename);
@@ -120,26 +119,36 @@ function adviseOnReferences(
       ),
   );
   if (updates.length === 0) {
-    return `First add ${to} with the same value, and let those variables refer to it. Then remove ${from}.`;
+    const steps = `First add ${to} with the same value, and let those variables refer to it. Then remove ${from}.`;
+    return sessions.length > 1 ? steps : `${steps} Within one application, --all does all of that.`;
   }
   return `First set each variable that refers to ${from} there to a plain value, and repeat the rename. Then run ${updates.join(" and ")}, and let the variable refer to ${to}.`;
 }
 
 /** Throws if a sync would start or stop copying the value, because it selects by name. */
 function requireSameCopies(effect: BatchEffect | undefined, { from, to }: Rename): void {
+  const refusal = (problem: string, hint: string): Error =>
+    new CommandFailure("variable_rejected", `Nothing was changed: ${problem}`, hint);
+  const both = `so that its list of --only or --except has both ${from} and ${to}`;
   for (const { folders, syncs } of effect?.environments ?? []) {
-    for (const sync of syncs) {
-      const [crossing] = describeCrossings(sync);
-      if (crossing === undefined) continue;
-      const environment = folders.at(-1);
-      const update = quotedCommand("sync update", String(sync.name), { environment });
-      const flag = sync.exposed.length > 0 ? "--except" : "--only";
-      throw new CommandFailure(
-        "variable_rejected",
-        `Nothing was changed: in ${environment}, ${crossing}`,
-        `An owner first runs ${update} with ${flag}, and lists ${to} beside ${from} and the other names.`,
-      );
-    }
+    const sync = syncs.find(({ exposed, dropped }) => exposed.length + dropped.length > 0);
+    if (sync === undefined) continue;
+    const { name = "", destination, exposed } = sync;
+    const environment = folders.at(-1);
+    const outcome =
+      exposed.length > 0
+        ? `leaves out ${from} but not ${to}, and would send the value to ${destination}`
+        : `copies ${from} but not ${to}, and would delete the value at ${destination}`;
+    throw refusal(
+      `the sync ${name} of ${environment} ${outcome}`,
+      `An owner first runs ${quotedCommand("sync update", name, { environment })}, ${both}.`,
+    );
+  }
+  if (effect?.hiddenSyncCrossings) {
+    throw refusal(
+      `a sync that you may not see copies only one of ${from} and ${to}`,
+      `An administrator sees which with this command and --dry-run. Its owner must update it, ${both}.`,
+    );
   }
 }
 

@@ -25,7 +25,7 @@ import { type Break, type Unreadable, findBreaks, isProtectedIn, listProblems } 
 import { ReaderEffects } from "./reader-effects.ts";
 import { findOpeningShares, findUnusedShares } from "./share-effects.ts";
 import { areExempt } from "./write-steps.ts";
-import { findReachedSyncs } from "./reached-syncs.ts";
+import { countHiddenCrossings, findReachedSyncs } from "./reached-syncs.ts";
 
 export type Effect = NonNullable<ResponseOf<"ChangeSecrets">["effect"]>;
 
@@ -90,11 +90,13 @@ export async function computeEffect(
     quoted.push(...(comparison?.quoted ?? []), ...problems.quoted);
   }
   recordQuoted(call, quoted, author);
+  const crossings = await countHiddenCrossings(batch, [...reached.targets, ...reached.hidden]);
   return {
     environments,
     hiddenEnvironments: reached.hidden.length + reached.hiddenLists,
     omittedEnvironments: omitted,
     uncheckedEnvironments: unchecked.length + unevaluatedCount,
+    ...(crossings > 0 && { hiddenSyncCrossings: crossings }),
     ...(unreadable === "peek" && countUnlisted([...unlisted.values()])),
   };
 }

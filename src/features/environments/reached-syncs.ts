@@ -8,6 +8,10 @@ import { isMet, unlessDenied, type CallerInState } from "../../core/services/req
 import type { ReachedSync } from "../../generated/public-contract.ts";
 import type { Sync } from "../../generated/record-types.ts";
 import { maySeeDefinition } from "./definitions.ts";
+import { Outline } from "./outline.ts";
+import type { PlannedBatch, State } from "./planned-batch.ts";
+import { isProblem } from "./problems.ts";
+import type { Target } from "./snapshot.ts";
 
 const maxNamed = 20;
 
@@ -21,14 +25,11 @@ export async function findReachedSyncs(
   const namesOf = (wanted: string): string[] =>
     variables.flatMap(({ name, change }) => (change === wanted ? (name ?? []) : []));
   const [added, removed] = [namesOf("added"), namesOf("removed")];
-  const { view } = call.deps.group;
-  const definition = view.secret(definitionName(folder));
-  if (definition === undefined || changed.length === 0) return [];
-  // The sync of an earlier environment of this name never writes again.
-  const reached = (await listSyncs(view, folder)).filter(
+  if (changed.length === 0) return [];
+  const reached = (await listSyncs(call.deps.group.view, folder)).filter(
     (sync) =>
       sync.folder === folder &&
-      sync.definition === arnSuffix(definition.arn) &&
+      isOfPresentEnvironment(call, sync) &&
       changed.some((name) => isSelected(sync, name)),
   );
   if (reached.length === 0 || !maySeeSyncs(call, folder)) return [];
@@ -37,23 +38,67 @@ export async function findReachedSyncs(
     destination: sync.destination,
     isStopped: call.deps.extensions.isSyncStopped?.(call.deps, sync) === true,
     deleted: removed.filter((name) => isSelected(sync, name)).slice(0, maxNamed),
-    exposed: findCrossings(sync, { added, removed }, "copied"),
-    dropped: findCrossings(sync, { added, removed }, "left out"),
+    ...findCrossings(sync, { added, removed }),
   }));
 }
 
 /**
  * A sync selects by name, and a rename is one removed and one added variable. If a sync leaves out
- * DB_PASSWORD, a rename to PGPASSWORD would send the value to its destination. Returns the added
- * variables with that fate, if a removed one had the other.
+ * DB_PASSWORD, a rename to PGPASSWORD would send the value to its destination. So a crossing is an
+ * added variable that the sync treats differently from a removed one.
  */
 function findCrossings(
   sync: Sync,
   { added, removed }: Readonly<Record<"added" | "removed", readonly string[]>>,
-  fate: "copied" | "left out",
-): string[] {
-  const isAlike = (name: string): boolean => isSelected(sync, name) === (fate === "copied");
-  return removed.every(isAlike) ? [] : added.filter(isAlike).slice(0, maxNamed);
+): Pick<ReachedSync, "exposed" | "dropped"> {
+  const isCopied = (name: string): boolean => isSelected(sync, name);
+  const crossings = added.filter((name) => removed.some((old) => isCopied(old) !== isCopied(name)));
+  return {
+    exposed: crossings.filter(isCopied).slice(0, maxNamed),
+    dropped: crossings.filter((name) => !isCopied(name)).slice(0, maxNamed),
+  };
+}
+
+/** The writer of a shared folder may not see the syncs of the environments that include it. */
+export async function countHiddenCrossings(
+  batch: PlannedBatch,
+  reached: readonly Target[],
+): Promise<number> {
+  if (batch.secrets.size < 2) return 0;
+  const { call } = batch.before;
+  const folders = new Set(reached);
+  let count = 0;
+  for (const sync of await listSyncs(call.deps.group.view)) {
+    const { folder, only, except } = sync;
+    const maySelect = only.length + except.length > 0 && folders.has(folder);
+    if (!maySelect || !isOfPresentEnvironment(call, sync) || maySeeSyncs(call, folder)) continue;
+    const [before, after] = [
+      await listVariables(batch.before, folder),
+      await listVariables(batch.after, folder),
+    ];
+    const { exposed, dropped } = findCrossings(sync, {
+      added: [...after].filter((name) => !before.has(name)),
+      removed: [...before].filter((name) => !after.has(name)),
+    });
+    if (exposed.length + dropped.length > 0) count += 1;
+  }
+  return count;
+}
+
+/** An environment that fails as a whole has no variables, and its syncs write nothing. */
+async function listVariables(state: State, folder: string): Promise<ReadonlySet<string>> {
+  try {
+    return new Set((await Outline.build(state, folder)).variables.keys());
+  } catch (error) {
+    if (!isProblem(error)) throw error;
+    return new Set();
+  }
+}
+
+/** The sync of an earlier environment of the same name never writes again. */
+function isOfPresentEnvironment({ deps }: CallerInState, sync: Sync): boolean {
+  const definition = deps.group.view.secret(definitionName(sync.folder));
+  return definition !== undefined && sync.definition === arnSuffix(definition.arn);
 }
 
 function maySeeSyncs(call: CallerInState, folder: string): boolean {

@@ -162,7 +162,7 @@ describe("the sync commands", () => {
 
       it("stops a rename until the new name is left out too", async () => {
         const rename = `rename B C -e ${folder} --yes`;
-        assert.match(await fails(rename), /will copy C[^]*sync update copy/);
+        assert.match(await fails(rename), /leaves out B but not C[^]*sync update copy/);
 
         await type(`sync update ${named} --except B C --yes`);
         await type(rename);
@@ -217,6 +217,27 @@ describe("the sync commands", () => {
     assert.match(await fails(`sync run copy -e ${folder}`), /has keys that/);
     assert.equal(await read(), foreign);
   }
+
+  it("stops a rename in a shared folder whose writer may not see the sync", async () => {
+    const standIn = new GitHubStandIn();
+    await using served = await serve(standIn);
+    await allow("github:acme", served);
+    await type("set -e common/ KEY=left-out HOST=copied");
+    await type("env create hidden/prod/ --include common/ --share --yes");
+    const create = toCreate("hidden/prod/", standIn.destination, served.url);
+    await type(`${create} --except KEY`, { stdin: standIn.credential });
+    await type("access create user/writer");
+    await type("access grant user/writer write common/");
+    const [HOLDFAST_TOKEN = ""] =
+      /hft_\S+/.exec(await type("access token create user/writer")) ?? [];
+    const environment = { ...inUse.fleet.environment(home), HOLDFAST_TOKEN };
+
+    const run = await runHoldfast("rename KEY NEW -e common/ --yes".split(" "), { environment });
+
+    assert.match(run.stderr, /a sync that you may not see copies only one of KEY and NEW/);
+    assert.equal(run.exitCode, 1);
+    await type("sync delete copy -e hidden/prod/ --yes");
+  });
 
   it("keeps a secret of moto current", async function () {
     const folders = (process.env["PATH"] ?? "").split(delimiter);

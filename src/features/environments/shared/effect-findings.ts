@@ -148,7 +148,7 @@ export function* describeSyncs({ syncs }: AffectedEnvironment): Generator<Findin
   }
 }
 
-export function* describeCrossings({ name, exposed, dropped }: ReachedSync): Generator<string> {
+function* describeCrossings({ name, exposed, dropped }: ReachedSync): Generator<string> {
   if (exposed.length > 0) {
     yield `the sync ${name} will copy ${formatList(exposed)}, although it leaves out a variable that this change removes`;
   }

@@ -70,6 +70,7 @@ export function effectRows(effect: BatchEffect, context: EffectContext = {}): re
   return [
     ...labelGroups(groupFindings(environments, context)),
     ...describeHidden(effect),
+    ...describeHiddenSyncs(effect),
     ...warnOfHiddenReaders(environments, hidden),
     ...describeOmitted(effect),
   ];
@@ -155,6 +156,11 @@ function describeHidden(effect: BatchEffect): EffectRow[] {
       "change",
     ),
   ];
+}
+
+function describeHiddenSyncs({ hiddenSyncCrossings: count = 0 }: BatchEffect): EffectRow[] {
+  const text = "that you may not see would copy only one of a removed and an added variable";
+  return count === 0 ? [] : [{ kind: "warning", label: formatCount(count, "sync"), text }];
 }
 
 function describeOmitted({
