@@ -40,8 +40,9 @@ export function findLastRecovery(records: RecordReader): number {
 }
 
 /**
- * Whether the region was recovered after the sync was last resumed. If it was resumed in this
- * region, the recoveries are compared by identity, so a wrong clock cannot make a drill write.
+ * Whether the region was recovered after the sync was last resumed. A sync that was resumed in this
+ * region has stored the last recovery, and any other one pauses it. Times are not compared there,
+ * so a wrong clock cannot make a restored copy write.
  */
 export function isPausedByRecovery({ view, region }: Place, sync: Sync): boolean {
   const recoveredAt = findLastRecovery(recordsIn(view));

@@ -73,7 +73,7 @@ export function syncHandlers(scheduler: SyncScheduler): HandlersFor<OperationOf<
       const sync = await describe(call, needOwnSync(call, request));
       await changeShared(call, (records) => {
         const { folder, name, id, createdAt } = needSync(records, request);
-        // A stolen credential outlasts its sync, so this record keeps its row in the checklist.
+        // A stolen credential still works when its sync is gone, so it stays on the checklist.
         if (createdAt <= (revealedUntil(call.deps) ?? -1)) {
           const recordId = stolenNameId(`sync:${folder}${name}`, id);
           records.put(recordTables.exposedValue, recordId, { writtenAt: createdAt });
@@ -156,7 +156,7 @@ async function update(
   if (hasPlan) requireWorkable(call, draft);
   const planner = new Planner(call, opener, openCredential(call.keyring, draft));
   if (given) await planner.verify(draft);
-  const planned = hasPlan ? await planner.plan(draft, request) : undefined;
+  const planned = hasPlan ? await planner.plan(draft, request, before) : undefined;
   if (request.dryRun === true) return { sync: before, plan: planned?.plan };
   if (planned) requireAcceptable(planned, request.planId);
   const sync = await store(call, before, {

@@ -69,9 +69,11 @@ export class Planner {
     await this.#open(sync).store.observe().catch(reject);
   }
 
+  /** `stored` is the sync before a change of its selection. */
   async plan(
     sync: Sync,
     { adopt = false }: { readonly adopt?: boolean | undefined },
+    stored = sync,
   ): Promise<Planned> {
     const call = this.#call;
     const { group, identity } = call.deps;
@@ -81,6 +83,10 @@ export class Planner {
     const term = findTerm({ view: group.view, region: identity.region });
     const task = { source, writer: { sync: sync.id, ...term } };
     const comparison = compare(toSituation({ ...task, sync }, store, observation));
+    // The ledger describes the stored selection. A newly selected variable is old and has no entry
+    // there, which would look like a lost change.
+    const copied = stored === sync ? source : await readSource(call, stored).catch(() => source);
+    const { isAhead } = compare(toSituation({ ...task, source: copied, sync }, store, observation));
     const { created, changed, foreign, deleted, leftAlone } = comparison;
     const stamps = foreign.map(({ name }) => `${name} ${observation.entries.get(name)?.stamp}`);
     const ledgerId = toLedgerId(observation);
@@ -109,7 +115,7 @@ export class Planner {
       needsAdoption: problem === undefined && stop !== undefined && needsAdoption(stop),
       warnings: [
         ...(unknown.length > 0 ? [`${sync.folder} has no variable ${listNames(unknown)}.`] : []),
-        ...warnOfEnvironment(source, comparison),
+        ...warnOfEnvironment(source, { ...comparison, isAhead }),
         ...warnOfAbandoned(leftAlone.filter((name) => observation.ledger?.names.has(name))),
         ...kind.warn(source.copies, parseDestination(sync.destination).parts),
       ],

@@ -109,7 +109,9 @@ export class Runner {
     const { comparedAt, cause: lastCause } = this.#live;
     if (!this.isUrgent && !this.#isBlocked && !this.#isStoringRepair) return this.#live;
     const isWaiting = this.memory.quietAtMs > this.#deps.services.clock.monotonicMs();
-    const cause = isWaiting ? "It waits until earlier requests can no longer arrive." : lastCause;
+    const cause = isWaiting
+      ? `It waits up to ${quietMs / 1_000} seconds, until no earlier write can still reach the destination.`
+      : lastCause;
     return { state: "pending", cause, comparedAt };
   }
 

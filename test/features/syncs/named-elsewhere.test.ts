@@ -180,6 +180,16 @@ describe("a sync in the reports of other features", () => {
     assert.ok(notes.join().includes(`anyone who can read ${world.standIn.destination} gets`));
   });
 
+  it("stays in who-can while it is paused, because its copies do", async () => {
+    await as().pauseSync(web);
+    const reports = [
+      await whoCan(inquire(), web.prefix),
+      await whoCan(inquire(), "shop/prod/DB_URL"),
+    ];
+    await as().resumeSync(web);
+    for (const { notes } of reports) assert.match(notes.join(), /is paused, but anyone who can/);
+  });
+
   it("keeps its destination from a reviewer who may not list it", async () => {
     const reviewer = await addUser("reviewer", "read", allow("*"), deny("holdfast:ListSyncs"));
     const { entries } = await as(reviewer).listSecretAccess({ secretId: web.prefix });
@@ -259,5 +269,27 @@ describe("a sync in the reports of other features", () => {
   it("keeps its row of the theft when it is deleted", async () => {
     await as().deleteSync(web);
     assert.equal(await findState(), "replaced");
+  });
+});
+
+describe("a sync that the writer of a shared folder may not see", () => {
+  it("is counted if it would copy only one name of a renamed variable", async () => {
+    const world = await SyncWorld.open(standIns.github, { "common/KEY": "1", "common/HOST": "2" });
+    const { america } = world.regions;
+    const admin = clientOf(america);
+    await world.save({ "shop/prod/.environment": '{"include":["common/"]}' });
+    await admin.putGrant({ holder: "readers/shop/prod/", level: "read", prefix: "common/" });
+    const { destination, credential } = world.standIn;
+    const selection = { only: [], except: ["KEY"] };
+    await admin.createSync({ ...web, destination, credential, url: world.url, selection });
+    const writer = await world.regions.user("writer", allow("holdfast:Status"));
+    await admin.putGrant({ holder: "user/writer", level: "write", prefix: "common/" });
+    const countFor = async (name: string) => {
+      const changes = changesFor(america, { [`common/${name}`]: undefined, "common/NEW": "1" });
+      const request = { changes, dryRun: true, withEffect: true };
+      return (await clientOf(america, writer).changeSecrets(request)).effect?.hiddenSyncCrossings;
+    };
+
+    assert.deepEqual([await countFor("KEY"), await countFor("HOST")], [1, undefined]);
   });
 });

@@ -166,4 +166,17 @@ describe("a sync's order of writes", () => {
     await world.pass(60_000);
     assert.equal(world.copies()["A"], "a1");
   });
+
+  it("does not take a wider selection for a lost change", async () => {
+    const world = await started();
+    const { america } = world.regions;
+    await america.call("UpdateSync", { ...web, selection: { except: ["A"] } });
+    await world.pass(60_000);
+    await world.save({ "shop/prod/B": "b2" });
+    await world.pass(60_000);
+
+    const { plan } = await america.call("UpdateSync", { ...web, selection: {}, dryRun: true });
+
+    assert.deepEqual([plan?.created, plan?.warnings], [["A"], []]);
+  });
 });

@@ -153,7 +153,8 @@ async function omitSyncs(client: CopyClient, folders: CopyFolders): Promise<read
     if (exists || !isCopied(folders, prefix)) return [];
     return {
       subject: `the sync ${name} of ${prefix} to ${destination}`,
-      reason: "A copy needs a destination and a credential of its own.",
+      reason:
+        "A new sync needs its own credential. To use the same destination, delete the old sync and add --adopt.",
       command: commandLine("sync create", name, { environment, to: "DESTINATION" }),
       needsAdministrator: false,
     };

@@ -1,6 +1,7 @@
 // Builds three reports: who can read a secret, who has read it, and which permissions a principal
 // really uses. Each report combines the results of all linked regions. If a region does not
 // respond, the report says so, so that a partial result never looks complete.
+import { listVisibleSyncs, type SyncClient } from "../../environments/shared/visible-syncs.ts";
 import {
   batchesOf,
   codeOf,
@@ -53,6 +54,7 @@ export async function whoCan(inquiry: Inquiry, secretId: string, asked?: string)
     }
   });
   const isEnvironment = action === undefined && named.endsWith("/");
+  if (action === undefined) await notePausedSyncs(inquiry, named);
   if (isEnvironment) {
     const grants = quotedCommand("access grants", { prefix: named });
     inquiry.notes.add(
@@ -65,6 +67,23 @@ export async function whoCan(inquiry: Inquiry, secretId: string, asked?: string)
   const sorted = [...rows].sort().map(([, row]) => row);
   const csv = (): string => formatAccessCsv(sorted, secretId, action);
   return inquiry.report([{ name: "Access", title, rows: sorted, csv }], rows.size);
+}
+
+/** A paused sync can read nothing, so it has no row, but its destination keeps what it has. */
+async function notePausedSyncs(inquiry: Inquiry, name: string): Promise<void> {
+  const client: SyncClient = {
+    listSyncs: (request = {}) => inquiry.call("", "ListSyncs", request),
+  };
+  const isFolder = name.endsWith("/");
+  for (const sync of await listVisibleSyncs(
+    client,
+    isFolder ? { prefix: name } : { secret: name },
+  )) {
+    if (sync.state !== "paused" || (isFolder && sync.prefix !== name)) continue;
+    inquiry.notes.add(
+      `The sync ${sync.name} of ${sync.prefix} is paused, but anyone who can read ${sync.destination} still gets its copies.`,
+    );
+  }
 }
 
 function namePrincipal({ principal = "", serviceToken, sync }: SecretAccess): string {
