@@ -329,11 +329,11 @@ describe("opening an identity provider to owners", () => {
     await assert.rejects(put({ provider, forOwners: true }), /unless it is named github or gitlab/);
   });
 
-  it("gives a company's own GitHub the default audience, but replaces no other", async () => {
+  it("gives a company's own GitHub the default audience, and keeps another", async () => {
     const own = { provider: "provider/github", issuer: ci.issuer, keys: ci.keys };
     assert.deepEqual((await put(own)).audiences, ["holdfast"]);
     await put({ ...own, audience: "other" });
-    await assertRefused(put(own), "validation_failed");
+    assert.deepEqual((await put(own)).audiences, ["other"]);
   });
 
   it("never moves an existing provider to the default issuer", async () => {

@@ -1,4 +1,5 @@
 // Validates the configuration of an identity provider.
+import { audiencesOf } from "../authorization/outside-identity.ts";
 import type { JsonWebKey } from "node:crypto";
 import { certificatesIn } from "../../crypto/certificate-text.ts";
 import { hasSecretKey, signingKeysOf } from "../../crypto/signing-jwk.ts";
@@ -40,6 +41,18 @@ export function findDefaultIssuer(
   return (before?.issuer ?? usual) === usual ? usual : undefined;
 }
 
+/** A company's own GitHub or GitLab needs no audience, also when the request is repeated. */
+function withUsualAudiences(
+  request: ProviderRequest,
+  before: IdentityProvider | undefined,
+): ProviderRequest {
+  const { provider, issuer, audience, audiences = [] } = request;
+  const hasAudience = audience !== undefined || audiences.length > 0;
+  if (hasAudience || !defaultIssuers.has(provider)) return request;
+  if (before === undefined) return { ...request, audience: defaultAudience };
+  return before.issuer === issuer ? { ...request, audiences: audiencesOf(before) } : request;
+}
+
 /** `before` is the provider that the request replaces. Throws `validation_failed`. */
 export function validatedProvider(
   request: ProviderRequest,
@@ -47,10 +60,7 @@ export function validatedProvider(
   before: IdentityProvider | undefined,
 ): ProviderSettings {
   if (request.issuer !== undefined) {
-    const { provider, issuer, audience, audiences = [] } = request;
-    const isNewPlatform = before === undefined && defaultIssuers.has(provider);
-    const usual = isNewPlatform && audiences.length === 0 ? defaultAudience : undefined;
-    return oidcSettings({ ...request, issuer, audience: audience ?? usual }, rules);
+    return oidcSettings({ ...withUsualAudiences(request, before), issuer: request.issuer }, rules);
   }
   const { audience, audiences = [], authorities, keys, keysUrl, thumbprints = [] } = request;
   const issuer = findDefaultIssuer(request, before);
