@@ -169,7 +169,7 @@ describe("the commands that change many secrets", () => {
     const copied = await holdfast("copy rotated/ unrotated/ --yes");
 
     assert.match(declined.printed, warned);
-    assert.match(copied.printed, /The copies are not rotated, unlike rotated\/db/);
+    assert.match(copied.printed, /A rotation is not copied, so the copy of rotated\/db/);
     assert.match(skipped.printed, /keep rotated\/db it is rotated/);
     assert.equal(await valueOf("rotated/db"), "s3cret new");
     const agreed = await holdfast("secret rollback rotated/db", {

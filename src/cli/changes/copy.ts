@@ -80,7 +80,7 @@ export async function copy(
   return partial.includes(from) ? { ...output, isFailure: true } : output;
 }
 
-/** Whether the destination has the source's definition with its paths renamed, as from `--like`. */
+/** Whether the destination has the source's definition as `setup --like` writes it. */
 async function isCopiedAlready(from: Location, to: Location, pair: Pair): Promise<boolean> {
   const [source, target] = await Promise.all([
     unlessDenied(valueOf(from, pair.left)),
@@ -99,7 +99,7 @@ function warnOfLostRotations(
     .map(({ left }) => left.name);
   if (names.length === 0) return;
   printWarning(
-    `The copies are not rotated, unlike ${someOf(names)}. ${quotedCommand("rotation list")} shows the schedules to set up again.`,
+    `A rotation is not copied, so the copy of ${someOf(names)} will keep its value. ${quotedCommand("rotation list")} shows the schedules to set up again.`,
     self,
   );
 }

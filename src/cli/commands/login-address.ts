@@ -217,8 +217,9 @@ function bundlesOf(file: string, endpoints: readonly string[]): Set<string> {
 }
 
 /**
- * After a failover, the person may sign in at the standby's own address. A CA that one server has
- * named must not vouch for another address by itself, so they are told of it, and still asked.
+ * After a failover, the person may sign in at the standby's own address. A CA that was learned
+ * from one server is not automatically trusted for another address. The prompt names the profile
+ * that trusts it, and still asks.
  */
 function describeOtherTrust(ca: X509Certificate): string | undefined {
   for (const [name, { caFile, endpoint }] of readProfiles().byName) {

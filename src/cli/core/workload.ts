@@ -69,7 +69,7 @@ export function explainRejection({ binding }: HoldfastError, command: Command): 
     ![aud].flat().includes(defaultAudience) &&
       `Its audience is ${JSON.stringify(String(aud).slice(0, 256))}, which must be the provider's.`,
     `To trust it, an owner of ${environment} can run ${create}, with --level write if it changes variables.`,
-    `If a token trusts it already, ${quotedCommand("token list")} says why that has stopped.`,
+    `If a service token already trusts it, ${quotedCommand("token list")} shows why that token no longer works.`,
   ]
     .filter(Boolean)
     .join(" ");

@@ -1,4 +1,5 @@
 // `holdfast rotation setup`.
+import { ignoreErrorCodes } from "../../features/environments/shared/read-definitions.ts";
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
@@ -39,7 +40,7 @@ export async function setUpRotation(
   using session = await openEnvironment(await environmentOf(options.environment), "write", self);
   const { client } = session;
   for (const each of [name, ...(options.sameServer ?? [])]) session.require(each);
-  if (options.superuser !== undefined) await client.describeSecret({ secretId: options.superuser });
+  if (options.superuser !== undefined) await requireSuperuser(client, options.superuser);
   const { plan, effect, warnings = [] } = await planOf(session, name, options, self);
   const rows = plan.steps.map((step) => ({ ...step, detail: step.notes.join("; ") }));
   const planned = [...planLines(rows), ...plan.notes.map(oneLine)];
@@ -173,6 +174,15 @@ function resultJson({ findings }: SetupResult): object {
       Objection: objection && reply("RotationObjection", objection).json,
     })),
   };
+}
+
+async function requireSuperuser(client: Session["client"], secretId: string): Promise<void> {
+  if (await ignoreErrorCodes(["secret_not_found"], client.describeSecret({ secretId }))) return;
+  throw new CommandFailure(
+    "secret_not_found",
+    `The superuser's secret ${secretId} does not exist`,
+    `Store that login as JSON with ${quotedCommand("secret create", secretId)}, or leave --superuser out.`,
+  );
 }
 
 const tlsAdvice =

@@ -190,8 +190,8 @@ function* lintAliasAsKey(statement: PolicyStatement, context: Context): Generato
 }
 
 /**
- * A statement that manages aliases needs their ARNs beside those of the keys. In an Allow that
- * lists keys, a needless alias does no harm.
+ * A statement that manages aliases needs their ARNs beside those of the keys. An Allow that lists
+ * keys usually has their aliases as well, and an alias there allows nothing more.
  */
 function isAliasMeantAsKey(statement: PolicyStatement, context: Context): boolean {
   const actions = context.actions

@@ -78,7 +78,7 @@ function applyToMany(view: StateView, command: ManyCommand, counters: Counters):
       const { day, reads } = command;
       const changed = changeEach(start, reads, (secret, read) => noteAccess(secret, read, day));
       const changes = changed.changes.map((each): RowChange =>
-        each.row === "secret" ? { ...each, isOnlyRead: true } : each,
+        each.row === "secret" ? { ...each, changesOnlyReadDates: true } : each,
       );
       return { ...changed, changes, outcome: accept(undefined, {}) };
     }

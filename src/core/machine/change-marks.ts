@@ -84,8 +84,9 @@ export class ChangeMarks {
     if (change.row === "secret" && change.record && !hasStoredValue(change.record)) {
       this.protections += 1;
     }
-    if (change.row === "secret" && change.isOnlyRead) this.#noteName(change.name, undefined);
-    else if (change.row === "secret" || change.row === "policy") {
+    if (change.row === "secret" && change.changesOnlyReadDates) {
+      this.#noteName(change.name, undefined);
+    } else if (change.row === "secret" || change.row === "policy") {
       this.#noteName(change.name, this.#writtenAt);
     } else if (change.row === "record") {
       const { table, id } = change.place;

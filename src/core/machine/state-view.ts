@@ -144,7 +144,7 @@ export type RowChange =
       readonly name: string;
       readonly record: SecretRecord | undefined;
       /** Only the dates of its last reads have changed. */
-      readonly isOnlyRead?: true;
+      readonly changesOnlyReadDates?: true;
     }
   | {
       readonly row: "value";

@@ -106,6 +106,10 @@ describe("the checks of a rotation set-up", () => {
     await stopsUntilAccepted("metrics/SOURCE_PASS");
   });
 
+  it("names a superuser's secret that does not exist", async () => {
+    assert.match(await setUp(1, "--superuser admin/none"), /secret admin\/none does not exist/);
+  });
+
   it("stops at a copy that it cannot convert", async () => {
     await store({ BACKUP: `pg_dump ${url}` });
     await stopsUntilAccepted(`${home}BACKUP`);

@@ -114,7 +114,7 @@ for (const [engine, [start, superuser, ...statements]] of Object.entries(databas
       );
 
       assert.match(said, /shop\/dev\/DATABASE_URL holds a copy[^]*No rotation is scheduled/);
-      assert.match(said, /exists only after the set-up, so accept this now/);
+      assert.match(said, /exists only after the set-up, so accept this objection now/);
       assert.equal(await valueOf("shop/staging/DATABASE_URL"), url);
       await assert.rejects(valueOf("shop/staging/DATABASE_LOGIN"), { code: "secret_not_found" });
     });

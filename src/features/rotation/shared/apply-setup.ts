@@ -141,7 +141,7 @@ function withRisk(plan: RotationPlan, finding: RotationFinding): RotationFinding
 function withOrder({ login, undo }: RotationPlan, finding: RotationFinding): RotationFinding {
   const isCopy = isOpenObjection(finding) && finding.objection?.code === "copy";
   if (!isCopy || undo.action !== "delete") return finding;
-  const order = `${login} exists only after the set-up, so accept this now, and replace it before the first rotation.`;
+  const order = `${login} exists only after the set-up, so accept this objection now, and replace the copy before the first rotation.`;
   return { ...finding, sentence: `${finding.sentence} ${order}` };
 }
 

@@ -157,7 +157,7 @@ function requireLogin(
   if (found !== undefined) return found;
   const random = quotedCommand("secret rotate", "SECRET", { function: "random-value", every: 30 });
   throw new SetupRejected(
-    `${name} is no database login in a supported form`,
+    `${name} is not a database login in a supported form`,
     `${formAdvice} For a value without a database, such as a session key, run ${random}.`,
   );
 }
