@@ -28,11 +28,14 @@ describe("the audit of the shipped packages", () => {
     };
     writeFileSync(join(database, "TEST-0001.json"), JSON.stringify(advisory));
     spawnSync("python3", ["-m", "zipfile", "-c", "all.zip", "TEST-0001.json"], { cwd: database });
-    const { status, stdout, stderr } = spawnSync(".ci/audit", ["--offline"], {
-      cwd: packageFolder(),
-      env: { ...process.env, PATH, OSV_SCANNER_LOCAL_DB_CACHE_DIRECTORY: cache.path },
-      encoding: "utf8",
-    });
+    const { status, stdout, stderr } = spawnSync(
+      join(packageFolder(), ".ci/audit"),
+      ["--offline"],
+      {
+        env: { ...process.env, PATH, OSV_SCANNER_LOCAL_DB_CACHE_DIRECTORY: cache.path },
+        encoding: "utf8",
+      },
+    );
     return { status, printed: stdout + stderr };
   }
 

@@ -72,7 +72,7 @@ describe("the plan of a rotation set-up", () => {
     ["an inherited variable", /shared folder/, {}, { shared: { URL: urlOf() } }, "URL"],
     ["a broken reference", /does not resolve/, { DB_URL: to("DB_URL") }],
     ["an unread secret", /does not resolve/, { DB_URL: urlOf("app:{{holdfast:far/KEY}}") }],
-    ["a password without a host", /no database login/, { PASS: "other" }, {}, "PASS"],
+    ["a password without a host", /not a database login/, { PASS: "other" }, {}, "PASS"],
     ["a URL without a password", /lacks a user or a password/, { DB_URL: urlOf("app") }],
     ["PGPASSWORD for MySQL", /lacks a user/, { DB_URL: "mysql://app@127.0.0.1", PGPASSWORD: "a" }],
     ["an unknown engine", /which database/, parts, {}, "DB_PASSWORD"],
