@@ -52,7 +52,8 @@ function findCrossings(
   { added, removed }: Readonly<Record<"added" | "removed", readonly string[]>>,
 ): Pick<ReachedSync, "exposed" | "dropped"> {
   const isCopied = (name: string): boolean => isSelected(sync, name);
-  const crossings = added.filter((name) => removed.some((old) => isCopied(old) !== isCopied(name)));
+  const formerly = new Set(removed.map(isCopied));
+  const crossings = added.filter((name) => formerly.has(!isCopied(name)));
   return {
     exposed: crossings.filter(isCopied).slice(0, maxNamed),
     dropped: crossings.filter((name) => !isCopied(name)).slice(0, maxNamed),
@@ -72,17 +73,21 @@ export async function countHiddenCrossings(
     const { folder, only, except } = sync;
     const maySelect = only.length + except.length > 0 && folders.has(folder);
     if (!maySelect || !isOfPresentEnvironment(call, sync) || maySeeSyncs(call, folder)) continue;
-    const [before, after] = [
-      await listVariables(batch.before, folder),
-      await listVariables(batch.after, folder),
-    ];
-    const { exposed, dropped } = findCrossings(sync, {
-      added: [...after].filter((name) => !before.has(name)),
-      removed: [...before].filter((name) => !after.has(name)),
-    });
-    if (exposed.length + dropped.length > 0) count += 1;
+    // A sync that there is no time to check counts, so that a rename stops rather than leaks.
+    const isLate = call.deps.clock.monotonicMs() > batch.untilMs;
+    if (isLate || (await hasCrossing(batch, sync))) count += 1;
   }
   return count;
+}
+
+async function hasCrossing(batch: PlannedBatch, sync: Sync): Promise<boolean> {
+  const before = await listVariables(batch.before, sync.folder);
+  const after = await listVariables(batch.after, sync.folder);
+  const { exposed, dropped } = findCrossings(sync, {
+    added: [...after].filter((name) => !before.has(name)),
+    removed: [...before].filter((name) => !after.has(name)),
+  });
+  return exposed.length + dropped.length > 0;
 }
 
 /** An environment that fails as a whole has no variables, and its syncs write nothing. */

@@ -159,7 +159,7 @@ function describeHidden(effect: BatchEffect): EffectRow[] {
 }
 
 function describeHiddenSyncs({ hiddenSyncCrossings: count = 0 }: BatchEffect): EffectRow[] {
-  const text = "that you may not see would copy only one of a removed and an added variable";
+  const text = "that you may not see might copy only one of a removed and an added variable";
   return count === 0 ? [] : [{ kind: "warning", label: formatCount(count, "sync"), text }];
 }
 
