@@ -3,7 +3,7 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Command } from "commander";
 import { jsonObject } from "../../base/json-object.ts";
 import { folderOf } from "../../contract/references.ts";
-import { unlessDenied, UsageError } from "../core/errors.ts";
+import { UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { withChosenKeys, withFields, type Fields } from "./chosen-keys.ts";
 import { differences, type Difference } from "./diff.ts";
@@ -82,10 +82,9 @@ export async function copy(
 
 /** Whether the destination has the source's definition as `setup --like` writes it. */
 async function isCopiedAlready(from: Location, to: Location, pair: Pair): Promise<boolean> {
-  const [source, target] = await Promise.all([
-    unlessDenied(valueOf(from, pair.left)),
-    unlessDenied(valueOf(to, live(pair.right))),
-  ]);
+  // Only a warning depends on these, so one that cannot be read must not stop the copy.
+  const reads = [valueOf(from, pair.left), valueOf(to, live(pair.right))];
+  const [source, target] = await Promise.all(reads.map((each) => each.catch(() => undefined)));
   const renamed = source?.secretString?.replaceAll(`"${from.name}`, `"${to.name}`);
   return renamed !== undefined && renamed === target?.secretString;
 }

@@ -1,5 +1,4 @@
 // `holdfast rotation setup`.
-import { ignoreErrorCodes } from "../../features/environments/shared/read-definitions.ts";
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
@@ -20,7 +19,7 @@ import { readSources } from "../../features/rotation/shared/surroundings.ts";
 import { planLines } from "../changes/plan.ts";
 import { checkChanges, isBreak, type Checked } from "../changes/check.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
-import { CommandFailure } from "../core/errors.ts";
+import { CommandFailure, isCallError } from "../core/errors.ts";
 import { reply, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
@@ -177,12 +176,12 @@ function resultJson({ findings }: SetupResult): object {
 }
 
 async function requireSuperuser(client: Session["client"], secretId: string): Promise<void> {
-  if (await ignoreErrorCodes(["secret_not_found"], client.describeSecret({ secretId }))) return;
-  throw new CommandFailure(
-    "secret_not_found",
-    `The superuser's secret ${secretId} does not exist`,
-    `Store that login as JSON with ${quotedCommand("secret create", secretId)}, or leave --superuser out.`,
-  );
+  await client.describeSecret({ secretId }).catch((error: unknown) => {
+    if (isCallError(error) && error.code === "secret_not_found") {
+      error.message = `The superuser's secret ${secretId} does not exist. Store that login first, or leave --superuser out.`;
+    }
+    throw error;
+  });
 }
 
 const tlsAdvice =
