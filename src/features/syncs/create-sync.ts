@@ -142,6 +142,6 @@ async function requireFreeDestination(call: OperationCall, sync: Sync): Promise<
     ? `The sync ${other.name} of ${other.folder}`
     : "Another sync";
   throw rejected(
-    `${which} has that destination, and a destination has only one sync. To replace it, delete that sync but not its copies, and create this one with --adopt.`,
+    `${which} has that destination, and a destination has only one sync. To replace it, delete that sync, which leaves its copies, and create this one with --adopt.`,
   );
 }

@@ -75,10 +75,8 @@ async function notePausedSyncs(inquiry: Inquiry, name: string): Promise<void> {
     listSyncs: (request = {}) => inquiry.call("", "ListSyncs", request),
   };
   const isFolder = name.endsWith("/");
-  for (const sync of await listVisibleSyncs(
-    client,
-    isFolder ? { prefix: name } : { secret: name },
-  )) {
+  const filter = isFolder ? { prefix: name } : { secret: name };
+  for (const sync of await listVisibleSyncs(client, filter)) {
     if (sync.state !== "paused" || (isFolder && sync.prefix !== name)) continue;
     inquiry.notes.add(
       `The sync ${sync.name} of ${sync.prefix} is paused, but anyone who can read ${sync.destination} still gets its copies.`,
