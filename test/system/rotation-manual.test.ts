@@ -73,7 +73,8 @@ describe("the rotation manual", () => {
   });
 
   it("lists valid schedules", () => {
-    const expressions = manual.match(/(?:rate|cron)\(.*?\)/g) ?? [];
+    const reference = readFileSync(join(packageFolder(), "docs/reference/formats.md"), "utf8");
+    const expressions = `${manual}${reference}`.match(/(?:rate|cron)\(.*?\)/g) ?? [];
 
     assert.ok(expressions.length >= 7);
     for (const expression of expressions) assert.ok(parseSchedule(expression).ok, expression);
