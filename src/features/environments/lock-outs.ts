@@ -26,7 +26,7 @@ import { type Version } from "./sources.ts";
 import { type Graph, findVisible } from "./graph.ts";
 import type { LockedOutReader } from "./shared/affected-environments.ts";
 import { knownCallers, type CallersAround } from "../../core/services/prediction/known-callers.ts";
-import { toBeginRead, toBeReader, toReadVersion, toFind } from "./readers.ts";
+import { toBeginRead, toBeReader, toReadValue, toReadVersion, toFind } from "./readers.ts";
 import { chosenKey, keyUse } from "../../core/services/keys/key-use.ts";
 import { keyIdOf } from "../../core/secrets/data-keys.ts";
 
@@ -79,7 +79,9 @@ export class ReaderSearch {
   readonly #callersAround: CallersAround;
   /**
    * Remembers for each principal one inherited need that it does not meet now. If it may not read
-   * `shared/HOST`, the search can skip it in every other environment that needs that secret.
+   * `shared/HOST`, the search can skip it in every other environment that needs that secret. Only a
+   * denial of the value itself counts: a principal that cannot see the definition of `shop/dev/`
+   * does not find `shared/HOST` there, but may well read it through `shop/prod/`.
    */
   readonly #deniedSecrets = new Map<Principal, string>();
 
@@ -119,7 +121,9 @@ export class ReaderSearch {
       const callBefore = simulateCall(before, principal);
       const callAfter = simulateCall(after, principal);
       if (changed.every((each) => meetsNeed(callAfter, after, each))) continue;
-      const denied = inherited.find((each) => !meetsNeed(callBefore, before, each));
+      const denied = inherited.find(
+        (each) => !isMet(callBefore, toReadValue(callBefore, each.name, each.version)),
+      );
       if (denied !== undefined) this.#deniedSecrets.set(principal, denied.id);
       if (denied !== undefined || !isMet(callBefore, toBeReader(callBefore, before))) continue;
       // A present reader may already be unable to decrypt the next value. That is not this batch's

@@ -87,9 +87,18 @@ export function toReadVersion(
   name: string,
   version: Version,
 ): readonly Permission[] {
+  const exists = call.deps.group.view.secret(name) !== undefined;
+  return [...(exists ? toFind(call, snapshot, name) : []), ...toReadValue(call, name, version)];
+}
+
+/** Returns the part of `toReadVersion` that is the same in every environment. */
+export function toReadValue(
+  call: CallerInState,
+  name: string,
+  version: Version,
+): readonly Permission[] {
   const secret = call.deps.group.view.secret(name);
-  if (secret === undefined) return [toReadName(call, name)];
-  return [...toFind(call, snapshot, name), ...toRead(call, secret, version, name)];
+  return secret === undefined ? [toReadName(call, name)] : toRead(call, secret, version, name);
 }
 
 /** Returns what the caller needs for its read to come across a secret of the folders at all. */

@@ -61,6 +61,22 @@ describe("the outcome of a write to a protected environment", () => {
     await protect();
   });
 
+  it("may not lock out a reader who is no reader of another environment with its sources", async () => {
+    for (const folder of ["one/", "two/"]) {
+      await shop.store(put(`${folder}KEY`), define(folder, { include: ["shared/", "vault/"] }));
+      await protect(folder);
+    }
+    await addUser(shop, "ann");
+    for (const prefix of ["two/", "shared/"]) {
+      await shop.call("PutGrant", { holder: "user/ann", level: "read", prefix });
+    }
+
+    await assertStopped(
+      shop.store(put("vault/NEW")),
+      /two\/ is protected.* user\/ann could not read/,
+    );
+  });
+
   describe("for an overridden variable", () => {
     beforeEach(() => shop.store(put("dev/HOST", "own")));
 
