@@ -180,15 +180,18 @@ async function createClosedKey(client: HoldfastClient): Promise<string> {
   return "alias/closed";
 }
 
-/** A rejection names up to three readers, and counts the others. */
+/** A rejection names up to three readers, and counts the others. It calls a token by its name. */
 function requireNamed({ kind, message = "" }: Outcome, readers: readonly string[], report: string) {
-  const named = message.match(/\b(?:user|role)\/[\w-]+/g) ?? [];
+  const named = message.match(/\b(?:user|role)\/[\w-]+|the service token deploy/g) ?? [];
+  const names = readers.map((each) =>
+    each.startsWith("user/service-token-") ? "the service token deploy" : each,
+  );
   const [, more = 0] = /(\d+) more of its readers/.exec(message) ?? [];
   assert.deepEqual(
     {
       kind,
       count: named.length + Number(more),
-      named: named.filter((each) => readers.includes(each)).length,
+      named: named.filter((each) => names.includes(each)).length,
     },
     {
       kind: readers.length > 0 ? "rejected" : "accepted",
