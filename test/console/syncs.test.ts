@@ -1,5 +1,6 @@
 // A lead keeps GitHub current from the console, after an administrator has allowed it.
 import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
 import { it } from "mocha";
 import type { Locator, Page } from "playwright-core";
 import { AwsStandIn } from "../features/syncs/stand-ins/aws.ts";
@@ -62,6 +63,14 @@ async function assertForgotten(page: Page, credential: string): Promise<void> {
   ])`);
   const traffic = (await trafficOf(page)).map(({ url, responseBody }) => url + responseBody);
   assert.ok(![kept, ...traffic].join().includes(credential));
+}
+
+/** Returns a function that lets the calls of the operation through. */
+async function holdBack(page: Page, operation: string): Promise<() => void> {
+  const gate = new EventEmitter();
+  const opened = once(gate, "open");
+  await page.route(`**/${operation}`, (route) => opened.then(() => route.continue()));
+  return () => gate.emit("open");
 }
 
 async function assertNoSyncs(page: Page, prefix: string): Promise<void> {
@@ -177,6 +186,24 @@ describeConsole(
 
       assert.equal(vercel.values().get("KEY"), "key");
       assert.equal(aws.values().get("KEY"), "key");
+    });
+
+    it("lets no late response move an item of the open menu", async () => {
+      await storeAll(harness.client, { "late/prod/KEY": "key", "late/prod/.environment": {} });
+      const page = await openAs(harness, "own", "late");
+      const release = await holdBack(page, "ListSyncs");
+      await page.reload();
+      await button(page, "Manage late/prod/").click();
+      const items = page.getByRole("menuitem");
+      await items.filter({ hasText: "Service tokens" }).waitFor();
+      const listFirstLines = async () =>
+        (await items.allInnerTexts()).map((text) => text.split("\n")[0]);
+      const early = await listFirstLines();
+
+      release();
+      await page.getByRole("menuitem", { name: "Create a sync", disabled: false }).waitFor();
+
+      assert.deepEqual(await listFirstLines(), early);
     });
 
     it("asks for no syncs if a policy denies listing them", async () => {

@@ -6,7 +6,7 @@ import { useNavigate } from "react-router";
 import { definitionName } from "../../contract/environment-definition.ts";
 import { ColumnSyncs } from "../syncs/column.tsx";
 import type { Syncs } from "../syncs/list.ts";
-import { useCan, useChecks } from "../ui/can.ts";
+import { useCan, type Permission } from "../ui/can.ts";
 import { folderOf } from "../ui/folders.ts";
 import { withQuery } from "../ui/links.ts";
 import { retiring } from "../ui/retiring.ts";
@@ -176,7 +176,11 @@ function Chooser(props: Props & { readonly base: string }): ReactNode {
   );
 }
 
-type HeadProps = Props & { readonly side: Side; readonly syncs: Syncs | undefined };
+type HeadProps = Props & {
+  readonly side: Side;
+  readonly syncs: Syncs | undefined;
+  readonly mayListSyncs: Permission;
+};
 
 /** The focused menu goes with its column. The timer lets it take the focus back first. */
 function hide(props: HeadProps): void {
@@ -236,19 +240,19 @@ export function ColumnHead(props: HeadProps & { readonly heading: ReactNode }): 
 }
 
 function Menu(props: HeadProps & { readonly onOpen: (id: string) => void }): ReactNode {
-  const { managed, side, onOpen } = props;
+  const { managed, side, syncs, mayListSyncs, onOpen } = props;
   const { prefix, may, edits, isProtected, primaryRegion } = side;
   const isOptional = prefix in managed.optional;
   // A developer may have the right to write only where the other previews are.
   const [sibling = prefix] = listedBelow(managed, prefix);
   const mayAdd = useCan("CreateSecret", definitionName(`${folderOf(sibling.slice(0, -1))}pr-0/`));
-  const mayProtect = useCan("SetEnvironmentProtection", undefined, { name: prefix }) === true;
+  const mayProtect = useCan("SetEnvironmentProtection", undefined, { name: prefix });
   // An owner whom a Deny keeps from creating a token must still be able to revoke one.
-  const hasTokens = useCan("RevokeServiceToken", undefined, { prefix }) === true;
+  const hasTokens = useCan("RevokeServiceToken", undefined, { prefix });
   const hasWebhooks = useMayCreateWebhook(prefix);
-  const [maySync] = useChecks(props.syncs ? [["CreateSync", undefined, { prefix }]] : []);
-  const hasAudit = useCan("SearchAudit", undefined, { folder: prefix }) === true;
-  const mayRetire = useCan("PlanRetirement", undefined, { folder: prefix }) === true;
+  const maySync = useCan("CreateSync", undefined, { prefix });
+  const hasAudit = useCan("SearchAudit", undefined, { folder: prefix });
+  const mayRetire = useCan("PlanRetirement", undefined, { folder: prefix });
   const navigate = useNavigate();
   const isBase = applicationOf(managed) !== undefined && !isOptional;
   const ifSaved = { disabled: edits.size > 0, disabledReason: unsaved };
@@ -256,7 +260,13 @@ function Menu(props: HeadProps & { readonly onOpen: (id: string) => void }): Rea
     { id: "use", text: "Use this environment" },
     hasTokens && { id: "tokens", text: "Service tokens" },
     hasWebhooks && { id: "webhooks", text: "Webhooks" },
-    maySync === true && { id: "sync", text: "Create a sync" },
+    maySync &&
+      mayListSyncs && {
+        id: "sync",
+        text: "Create a sync",
+        disabled: syncs === undefined,
+        disabledReason: "The syncs have not been loaded.",
+      },
     hasAudit && { id: "audit", text: "Who read it" },
     may.write && { id: "define", text: "Includes and offline use" },
     mayProtect &&
@@ -264,17 +274,19 @@ function Menu(props: HeadProps & { readonly onOpen: (id: string) => void }): Rea
         id: "protect",
         text: isProtected ? "Stop protecting" : "Protect",
       },
-    isBase && may.read && mayAdd === true && { id: "preview", text: "Add a preview" },
+    isBase && may.read && mayAdd && { id: "preview", text: "Add a preview" },
     isOptional && { id: "hide", text: "Hide this column", ...ifSaved },
     may.delete && { id: "delete", text: "Delete environment", ...ifSaved },
     mayRetire && { id: "retire", text: "Retire, with all access", ...ifSaved },
-  ].filter((item) => item !== false);
+  ];
+  // An item that came late would move the others while the user aims at one.
+  const isKnown = !items.includes(undefined);
   return (
     <ButtonDropdown
       variant="inline-icon"
       expandToViewport
       ariaLabel={`Manage ${prefix}`}
-      items={items}
+      items={(isKnown ? items : items.slice(0, 1)).filter((item) => typeof item === "object")}
       onItemClick={({ detail }) => {
         if (detail.id === "hide") hide(props);
         else if (detail.id === "retire") retiring.set(prefix);

@@ -2,7 +2,7 @@
 import { useQuery } from "@tanstack/react-query";
 import type { AllowedDestination, SyncDescription } from "../../generated/public-contract.ts";
 import { read } from "../ui/calls.ts";
-import { useChecks, useIsUpgradedFor } from "../ui/can.ts";
+import { useChecks, useIsUpgradedFor, type Permission } from "../ui/can.ts";
 
 export type Named = Readonly<Record<"prefix" | "name", string>>;
 export type Sync = SyncDescription & Named & Readonly<Record<"destination" | "state", string>>;
@@ -22,18 +22,26 @@ export async function listSyncs(filter: Partial<Named>, signal: AbortSignal): Pr
   return { items: items as Sync[], allowed: page.allowed };
 }
 
-/** Returns undefined while they load, and if the page can have none or the user may list none. */
-export function useSyncs(
+function toFilter(folder: string): Partial<Named> {
+  return folder === "" ? {} : { prefix: folder };
+}
+
+/** Returns false too if the page can have no syncs. */
+export function useMayListSyncs(
   folder: string,
   columns: readonly { readonly definition?: unknown }[],
-): Syncs | undefined {
-  const filter = folder === "" ? {} : { prefix: folder };
+): Permission {
   const isPossible = useIsUpgradedFor("ListSyncs") && columns.some(({ definition }) => definition);
-  const [mayList] = useChecks(isPossible ? [["ListSyncs", undefined, filter]] : []);
+  const [mayList] = useChecks(isPossible ? [["ListSyncs", undefined, toFilter(folder)]] : []);
+  return isPossible && mayList;
+}
+
+/** Returns undefined while they load, and if the user may list none. */
+export function useSyncs(folder: string, mayList: Permission): Syncs | undefined {
   const { data: syncs, isError } = useQuery({
     // The first name makes Watch refresh it, because a change to a secret starts a copy.
     queryKey: ["ListSecrets", "syncs", folder],
-    queryFn: ({ signal }) => listSyncs(filter, signal),
+    queryFn: ({ signal }) => listSyncs(toFilter(folder), signal),
     enabled: mayList === true,
     refetchInterval: ({ state }) =>
       state.data?.items.some((sync) => sync.state === "pending") ? 2000 : 15_000,
