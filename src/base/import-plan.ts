@@ -1,27 +1,11 @@
-// What the command line and the console share of an import: the lines of a plan, the keys of a .env
-// file, and the limits that a secret must meet.
-import { parseDotenv } from "./dotenv.ts";
-import type { Dialect } from "./dotenv-dialects.ts";
+// What the command line and the console share of an import: the lines of a plan, and the limits
+// that a secret must meet.
 
 /** A line of the plan. It never holds a value. */
 export interface Entry {
   readonly action: "create" | "update" | "unchanged" | "skip" | "note" | "conflict" | "invalid";
   readonly name: string;
   readonly detail?: string | undefined;
-}
-
-/** The values as JSON text, and what the plan says about the file. Throws `TextError`. */
-export function envFields(
-  text: string,
-  dialect: Dialect | undefined,
-): { fields: ReadonlyMap<string, string>; entries: readonly Entry[] } {
-  const { variables, ignoredLines, notes } = parseDotenv(text, dialect);
-  const entries = ignoredLines.map((line): Entry => {
-    return { action: "skip", name: `line ${line}`, detail: "the dialect ignores it" };
-  });
-  for (const note of notes) entries.push({ action: "note", ...note });
-  const fields = new Map(Array.from(variables, ([key, value]) => [key, JSON.stringify(value)]));
-  return { fields, entries };
 }
 
 export const maxValueBytes = 65_536;

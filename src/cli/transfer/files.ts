@@ -1,7 +1,7 @@
 // Files of secrets: .env, JSON, YAML and Kubernetes manifests. A value stays as it is written, so
 // `0123` and `1.10` are not turned into other numbers. Everything here throws `TextError`.
 import { basename } from "node:path";
-import { envFields } from "../../base/import-plan.ts";
+import { parseDotenv } from "../../base/dotenv.ts";
 import {
   compactJson,
   jsonFields,
@@ -59,8 +59,11 @@ export function parseFile(text: string, options: FileOptions): Contents {
   const { format, dialect, into, prefix = "" } = options;
   const contents = new Contents();
   if (format === "env") {
-    const { fields, entries } = envFields(text, dialect);
-    for (const entry of entries) contents.entries.push(entry);
+    const { variables, ignoredLines, notes } = parseDotenv(text, dialect);
+    for (const line of ignoredLines)
+      contents.report("skip", `line ${line}`, "the dialect ignores it");
+    for (const { name, detail } of notes) contents.report("note", name, detail);
+    const fields = new Map(Array.from(variables, ([key, value]) => [key, JSON.stringify(value)]));
     addFields(fields, options, contents);
     noteSurprises(text, fields, options, contents);
     return contents;
