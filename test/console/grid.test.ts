@@ -187,10 +187,10 @@ describeConsole("the grid", (harness) => {
   });
 
   it("keeps what was typed through an expired session", async () => {
-    await store("idle/", { A_KEY: "0", B_KEY: "0" });
-    const page = await harness.open("/secrets?folder=idle/");
-    await typeInto(page, "idle/A_KEY", "staged");
-    await typeInto(page, "idle/B_KEY", "half typed");
+    await store("doze/", { A_KEY: "0", B_KEY: "0" });
+    const page = await harness.open("/secrets?folder=doze/");
+    await typeInto(page, "doze/A_KEY", "staged");
+    await typeInto(page, "doze/B_KEY", "half typed");
 
     await page.context().clearCookies();
     await shown(page, "Your session has ended");
@@ -200,8 +200,8 @@ describeConsole("the grid", (harness) => {
     await review(page);
     await save(page, 2);
 
-    assert.equal(await storedValue(harness, "idle/A_KEY"), "staged");
-    assert.equal(await storedValue(harness, "idle/B_KEY"), "half typed");
+    assert.equal(await storedValue(harness, "doze/A_KEY"), "staged");
+    assert.equal(await storedValue(harness, "doze/B_KEY"), "half typed");
   });
 
   it("takes a pasted, a dropped or a chosen file, and names a mistake in it", async () => {
@@ -246,11 +246,11 @@ describeConsole("the grid", (harness) => {
   });
 
   it("shows in a secret's history what changed in a plain value", async () => {
-    await store("past/", { NOTE: "same\nbefore\n" });
-    await store("past/", { NOTE: "same\nafter\n" });
-    const page = await harness.open("/secrets?folder=past/");
-    await button(page, "Edit past/NOTE").click();
-    await link(page, "Open past/NOTE").click();
+    await store("bygone/", { NOTE: "same\nbefore\n" });
+    await store("bygone/", { NOTE: "same\nafter\n" });
+    const page = await harness.open("/secrets?folder=bygone/");
+    await button(page, "Edit bygone/NOTE").click();
+    await link(page, "Open bygone/NOTE").click();
 
     await page
       .getByRole("button", { name: /^Show the change/ })

@@ -278,16 +278,16 @@ describeConsole("protected environments", (harness) => {
   });
 
   it("creates an application like another, with its protection, after showing the plan", async () => {
-    await createUnprotected("mill");
-    await harness.client.setEnvironmentProtection({ name: "mill/prod/", isProtected: true });
-    const page = await harness.open("/secrets?folder=kiln/");
-    await submitDialog(page, ["Create application"], { "Like another application": "mill" });
-    await shown(dialogOf(page).getByRole("alert"), "Creates the protection of kiln/prod/.");
+    await createUnprotected("bakery");
+    await harness.client.setEnvironmentProtection({ name: "bakery/prod/", isProtected: true });
+    const page = await harness.open("/secrets?folder=brewery/");
+    await submitDialog(page, ["Create application"], { "Like another application": "bakery" });
+    await shown(dialogOf(page).getByRole("alert"), "Creates the protection of brewery/prod/.");
     await checkAccessibility(page);
     await confirm(page, "Confirm");
 
-    await shown(page, "Set up kiln/ like mill/.");
-    assert.deepEqual(await listProtected("kiln/"), ["kiln/prod/"]);
+    await shown(page, "Set up brewery/ like bakery/.");
+    assert.deepEqual(await listProtected("brewery/"), ["brewery/prod/"]);
   });
 
   it("adds an environment like another, with its protection", async () => {
