@@ -7,7 +7,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useDeferredValue, useId, useLayoutEffect, useMemo, useState, type ReactNode } from "react";
 import { useSearchParams } from "react-router";
 import { useProposals } from "./proposed.tsx";
-import { useMayListSyncs, useSyncs } from "../syncs/list.ts";
+import { useSyncs } from "../syncs/list.ts";
 import { folderPath } from "../ui/folders.ts";
 import { useCall } from "../ui/calls.ts";
 import { TextInput } from "../ui/fields.tsx";
@@ -101,8 +101,7 @@ function Editing({ sheet, folder, region, managed }: EditingProps): ReactNode {
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
   const [stage, setStage] = useState<Stage>();
   const { proposals, outcomes } = useProposals(folder, sides);
-  const mayListSyncs = useMayListSyncs(folder, sides);
-  const syncs = useSyncs(folder, mayListSyncs);
+  const syncs = useSyncs(folder, sides);
   const all = useMemo(() => rowsOf(state, region, proposals), [state, region, proposals]);
   const { view, setView, rows, doubts } = useFilter(all);
   // Only what is on screen can be selected, so that nothing out of sight is changed.
@@ -158,9 +157,7 @@ function Editing({ sheet, folder, region, managed }: EditingProps): ReactNode {
         {...{ sheet, sides, folder, rows }}
         selected={first === undefined ? undefined : chosen}
         onSelect={setChosen}
-        head={(side, heading) => (
-          <ColumnHead {...{ managed, sides, side, heading, syncs, mayListSyncs }} />
-        )}
+        head={(side, heading) => <ColumnHead {...{ managed, sides, side, heading, ...syncs }} />}
       />
       {!sides.every(isLocked) && doubts.length === 0 && (
         <Hint shown={rows.length} all={all.length} isWriter={first !== undefined} />

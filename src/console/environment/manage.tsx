@@ -5,8 +5,8 @@ import { lazy, Suspense, useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
 import { definitionName } from "../../contract/environment-definition.ts";
 import { ColumnSyncs } from "../syncs/column.tsx";
-import type { Syncs } from "../syncs/list.ts";
-import { useCan, type Permission } from "../ui/can.ts";
+import type { PageSyncs } from "../syncs/list.ts";
+import { useCan } from "../ui/can.ts";
 import { folderOf } from "../ui/folders.ts";
 import { withQuery } from "../ui/links.ts";
 import { retiring } from "../ui/retiring.ts";
@@ -176,11 +176,7 @@ function Chooser(props: Props & { readonly base: string }): ReactNode {
   );
 }
 
-type HeadProps = Props & {
-  readonly side: Side;
-  readonly syncs: Syncs | undefined;
-  readonly mayListSyncs: Permission;
-};
+type HeadProps = Props & PageSyncs & { readonly side: Side };
 
 /** The focused menu goes with its column. The timer lets it take the focus back first. */
 function hide(props: HeadProps): void {

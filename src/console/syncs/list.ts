@@ -22,34 +22,34 @@ export async function listSyncs(filter: Partial<Named>, signal: AbortSignal): Pr
   return { items: items as Sync[], allowed: page.allowed };
 }
 
-function toFilter(folder: string): Partial<Named> {
-  return folder === "" ? {} : { prefix: folder };
+export interface PageSyncs {
+  /** This is false too if the page can have no syncs. */
+  readonly mayListSyncs: Permission;
+  /** This is undefined while they load, and if the user may list none. */
+  readonly syncs: Syncs | undefined;
 }
 
-/** Returns false too if the page can have no syncs. */
-export function useMayListSyncs(
+export function useSyncs(
   folder: string,
   columns: readonly { readonly definition?: unknown }[],
-): Permission {
+): PageSyncs {
+  const filter = folder === "" ? {} : { prefix: folder };
   const isPossible = useIsUpgradedFor("ListSyncs") && columns.some(({ definition }) => definition);
-  const [mayList] = useChecks(isPossible ? [["ListSyncs", undefined, toFilter(folder)]] : []);
-  return isPossible && mayList;
-}
-
-/** Returns undefined while they load, and if the user may list none. */
-export function useSyncs(folder: string, mayList: Permission): Syncs | undefined {
+  const [mayList] = useChecks(isPossible ? [["ListSyncs", undefined, filter]] : []);
   const { data: syncs, isError } = useQuery({
     // The first name makes Watch refresh it, because a change to a secret starts a copy.
     queryKey: ["ListSecrets", "syncs", folder],
-    queryFn: ({ signal }) => listSyncs(toFilter(folder), signal),
+    queryFn: ({ signal }) => listSyncs(filter, signal),
     enabled: mayList === true,
     refetchInterval: ({ state }) =>
       state.data?.items.some((sync) => sync.state === "pending") ? 2000 : 15_000,
     gcTime: 0,
   });
-  if (mayList !== true) return undefined;
-  if (syncs === undefined || !isError) return syncs;
+  const mayListSyncs = isPossible && mayList;
+  if (mayListSyncs !== true) return { mayListSyncs, syncs: undefined };
+  if (syncs === undefined || !isError) return { mayListSyncs, syncs };
   // An earlier response must not go on saying "current".
   const unknown = { state: "not_checked", cause: "The server did not report its state." };
-  return { ...syncs, items: syncs.items.map((sync) => ({ ...sync, ...unknown })) };
+  const items = syncs.items.map((sync) => ({ ...sync, ...unknown }));
+  return { mayListSyncs, syncs: { ...syncs, items } };
 }
