@@ -60,8 +60,9 @@ export function parseFile(text: string, options: FileOptions): Contents {
   const contents = new Contents();
   if (format === "env") {
     const { variables, ignoredLines, notes } = parseDotenv(text, dialect);
-    for (const line of ignoredLines)
+    for (const line of ignoredLines) {
       contents.report("skip", `line ${line}`, "the dialect ignores it");
+    }
     for (const { name, detail } of notes) contents.report("note", name, detail);
     const fields = new Map(Array.from(variables, ([key, value]) => [key, JSON.stringify(value)]));
     addFields(fields, options, contents);
