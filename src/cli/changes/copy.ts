@@ -43,7 +43,7 @@ export async function copy(
   );
   if (pairs.length === 0) throw nothingAt(texts[0]);
   const copyable = withoutLeased(pairs, self);
-  // Otherwise a copy of staging to production would make production inherit what staging does.
+  // An existing folder keeps its definition, or production would inherit what staging does.
   const keptDefinitions = copyable.filter(({ suffix, left }) => {
     if (!from.isPrefix || from.name === to.name || !isMarkedAsDefinition(left)) return false;
     return all.some(({ right }) => live(right)?.name.startsWith(folderOf(to.name + suffix)));
@@ -80,9 +80,9 @@ export async function copy(
   return partial.includes(from) ? { ...output, isFailure: true } : output;
 }
 
-/** Whether the destination has the source's definition as `setup --like` writes it. */
+/** Returns whether the two definitions differ only in the name of the copied folder. */
 async function isCopiedAlready(from: Location, to: Location, pair: Pair): Promise<boolean> {
-  // Only a warning depends on these, so one that cannot be read must not stop the copy.
+  // Only a warning depends on the definitions, so a failed read must not stop the copy.
   const reads = [valueOf(from, pair.left), valueOf(to, live(pair.right))];
   const [source, target] = await Promise.all(reads.map((each) => each.catch(() => undefined)));
   const renamed = source?.secretString?.replaceAll(`"${from.name}`, `"${to.name}`);

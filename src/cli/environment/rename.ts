@@ -66,7 +66,7 @@ export async function renameVariable(
       return refuseBreak(error.message);
     },
   );
-  // Every rename in a protected environment needs the override, so only --force accepts a break.
+  // Any protected rename needs --override-protection, so a broken reference also needs --force.
   const broken = force ? undefined : checked.effect && breakMessage(checked.effect);
   if (broken !== undefined) refuseBreak(broken);
   requireSameCopies(checked.effect, rename);
@@ -125,7 +125,7 @@ function adviseOnReferences(
   return `First set each variable that refers to ${from} there to a plain value, and repeat the rename. Then run ${updates.join(" and ")}, and let the variable refer to ${to}.`;
 }
 
-/** Throws if a sync would start or stop copying the value, because it selects by name. */
+/** A sync selects variables by name. Throws if the rename would start or stop a copy. */
 function requireSameCopies(effect: BatchEffect | undefined, { from, to }: Rename): void {
   const refusal = (problem: string, hint: string): Error =>
     new CommandFailure("variable_rejected", `Nothing was changed: ${problem}`, hint);
@@ -146,7 +146,7 @@ function requireSameCopies(effect: BatchEffect | undefined, { from, to }: Rename
   }
   if (effect?.hiddenSyncCrossings) {
     throw refusal(
-      `a sync that you may not see copies only one of ${from} and ${to}`,
+      `a sync that you may not see might copy only one of ${from} and ${to}`,
       `An administrator sees which with this command and --dry-run. Its owner must update it, ${both}.`,
     );
   }

@@ -23,9 +23,9 @@ export async function listSyncs(filter: Partial<Named>, signal: AbortSignal): Pr
 }
 
 export interface PageSyncs {
-  /** This is false too if the page can have no syncs. */
+  /** The permission is also false in a region without syncs, and for plain folders. */
   readonly mayListSyncs: Permission;
-  /** This is undefined while they load, and if the user may list none. */
+  /** The syncs are undefined while they load, and if the user may not list them. */
   readonly syncs: Syncs | undefined;
 }
 

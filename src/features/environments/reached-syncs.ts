@@ -24,7 +24,8 @@ export async function findReachedSyncs(
   const changed = variables.flatMap(({ name, change }) => (change && name) ?? []);
   const namesOf = (wanted: string): string[] =>
     variables.flatMap(({ name, change }) => (change === wanted ? (name ?? []) : []));
-  const [added, removed] = [namesOf("added"), namesOf("removed")];
+  const added = namesOf("added");
+  const removed = namesOf("removed");
   if (changed.length === 0) return [];
   const reached = (await listSyncs(call.deps.group.view, folder)).filter(
     (sync) =>
@@ -73,7 +74,7 @@ export async function countHiddenCrossings(
     const { folder, only, except } = sync;
     const maySelect = only.length + except.length > 0 && folders.has(folder);
     if (!maySelect || !isOfPresentEnvironment(call, sync) || maySeeSyncs(call, folder)) continue;
-    // A sync that there is no time to check counts, so that a rename stops rather than leaks.
+    // After the time limit, every remaining sync counts as a crossing, which stops a rename.
     const isLate = call.deps.clock.monotonicMs() > batch.untilMs;
     if (isLate || (await hasCrossing(batch, sync))) count += 1;
   }

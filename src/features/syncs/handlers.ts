@@ -73,7 +73,7 @@ export function syncHandlers(scheduler: SyncScheduler): HandlersFor<OperationOf<
       const sync = await describe(call, needOwnSync(call, request));
       await changeShared(call, (records) => {
         const { folder, name, id, createdAt } = needSync(records, request);
-        // A stolen credential still works when its sync is gone, so it stays on the checklist.
+        // Deleting a sync does not revoke its stolen credential, so the checklist keeps the row.
         if (createdAt <= (revealedUntil(call.deps) ?? -1)) {
           const recordId = stolenNameId(`sync:${folder}${name}`, id);
           records.put(recordTables.exposedValue, recordId, { writtenAt: createdAt });

@@ -234,7 +234,7 @@ describe("the sync commands", () => {
 
     const run = await runHoldfast("rename KEY NEW -e common/ --yes".split(" "), { environment });
 
-    assert.match(run.stderr, /a sync that you may not see copies only one of KEY and NEW/);
+    assert.match(run.stderr, /a sync that you may not see might copy only one of KEY and NEW/);
     assert.equal(run.exitCode, 1);
     await type("sync delete copy -e hidden/prod/ --yes");
   });

@@ -41,7 +41,7 @@ export function findDefaultIssuer(
   return (before?.issuer ?? usual) === usual ? usual : undefined;
 }
 
-/** A company's own GitHub or GitLab needs no audience, also when the request is repeated. */
+/** A company's own GitHub or GitLab gets the default audience, or keeps the stored audiences. */
 function withUsualAudiences(
   request: ProviderRequest,
   before: IdentityProvider | undefined,

@@ -69,7 +69,7 @@ export async function whoCan(inquiry: Inquiry, secretId: string, asked?: string)
   return inquiry.report([{ name: "Access", title, rows: sorted, csv }], rows.size);
 }
 
-/** A paused sync can read nothing, so it has no row, but its destination keeps what it has. */
+/** The report has no row for a paused sync, although the destination keeps the earlier copies. */
 async function notePausedSyncs(inquiry: Inquiry, name: string): Promise<void> {
   const client: SyncClient = {
     listSyncs: (request = {}) => inquiry.call("", "ListSyncs", request),
