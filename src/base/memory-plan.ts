@@ -22,9 +22,11 @@ export function memoryPlan(memoryMiB: number = memorySetting.default): MemoryPla
   const bytes = (divisor: number, maxMiB?: number): number =>
     partOfMemory(divisor, maxMiB) * 2 ** 20;
   return {
-    // With 8 MiB instead of 16, a node saves about 25 MiB. With 4, it needs a sixth more CPU time.
-    semiSpaceMiB: Math.max(8, partOfMemory(64, 32)),
-    heapGrowthPercent: partOfMemory(12, 200),
+    // With 8 MiB instead of 16, a node would save about 15 MiB, but scavenge twice as often, and a
+    // read would take up to a tenth more CPU time.
+    semiSpaceMiB: partOfMemory(32, 32),
+    // Under writes, 43% instead of 57% would save about 5 MiB, and double the full collections.
+    heapGrowthPercent: partOfMemory(9, 200),
     writeBufferBytes: bytes(32, 32),
     blockCacheBytes: bytes(32, 256),
     rowCacheBytes: { secrets: bytes(6), values: bytes(12), others: bytes(16) },

@@ -7,10 +7,10 @@ import { temporaryFolder } from "../support/temporary-folder.ts";
 
 describe("the options of Node.js for a node", () => {
   for (const [text, encoding, semiSpace, growth] of [
-    ["{}", "utf8", 8, 43],
-    ['{ "memoryMiB": 256 }', "utf8", 8, 21],
+    ["{}", "utf8", 16, 57],
+    ['{ "memoryMiB": 256 }', "utf8", 8, 28],
     ['{ "memoryMiB": 2400 }', "utf16le", 32, 200],
-    ['{ "memoryMiB": 1 }', "utf8", 8, 43],
+    ['{ "memoryMiB": 1 }', "utf8", 16, 57],
   ] as const) {
     it(`size the heap by ${text} in ${encoding}`, async () => {
       await using folder = await temporaryFolder();
