@@ -84,7 +84,11 @@ type Deps = Means & { readonly meter: CostMeter };
 const secrets = 256;
 /** A round is four turns: A, B, B, A. */
 const warmUpRounds = 20;
-const measuredRounds = 24;
+/**
+ * A full collection costs as much as about 1,000 reads, and a build collects at nearly the same
+ * point in every pair. The measured rounds must span several, or one more or less biases the ratio.
+ */
+const measuredRounds = 96;
 const minPairs = 3;
 /** The chance that any row of the report shows a difference where there is none. */
 const falseAlarmRate = 0.05;
