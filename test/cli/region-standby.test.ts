@@ -8,6 +8,19 @@ const issuer = { region: "far\naway", clusterId: "1", authority: "", addresses: 
 const plain = encodeToken({ ...issuer, token: "x" });
 const standby = encodeToken({ ...issuer, token: `${standbyMark}x` });
 
+describe("holdfast audit search", () => {
+  it("says that it covers one region only if there is a standby", async () => {
+    const warnings = [];
+    for (const more of [{}, { standby: { activeRegion: "here", otherRegions: ["far"] } }]) {
+      const status = { members: [], region: "here", ...more };
+      await using bench = await CommandBench.open(() => Promise.resolve({}), { status });
+      warnings.push((await bench.holdfast("audit search")).stderr);
+    }
+    assert.equal(warnings[0], "");
+    assert.match(warnings[1] ?? "", /searched only here/);
+  });
+});
+
 describe("holdfast region", () => {
   let bench: CommandBench;
   let response: object;

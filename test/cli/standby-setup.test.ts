@@ -84,6 +84,12 @@ describe("setting up a standby", () => {
     assert.match(await must(signedIn, "region rules"), /stands in for us-east-1/);
   });
 
+  it("says that a search of the audit log covers one of the regions", async () => {
+    const { stderr } = await run(america, "audit search --limit 1");
+
+    assert.match(stderr, /searched only us-east-1. Each region records its own calls/);
+  });
+
   it("adds the standby's CA to the installer's lines on the sign-in page", async () => {
     const { HOLDFAST_ENDPOINT = "", HOLDFAST_CA_FILE = "" } = america.environment;
     const port = Number(HOLDFAST_ENDPOINT.split(":")[1]) + 1;

@@ -107,6 +107,7 @@ interface SearchOptions extends AuditFilter {
 /** Prints what a search of files prints, but stops at the limit instead of counting the rest. */
 async function searchRegion({ limit, ...filter }: SearchOptions, self: Command): Promise<Output> {
   using client = await connect(clientOptionsOf(self));
+  const { region = "", standby } = await client.status();
   using progress = showProgress("Searching records", limit);
   const [since, until] = [filter.since, filter.until].map((text) =>
     text === undefined ? undefined : Math.max(0, Date.parse(text)),
@@ -137,6 +138,9 @@ async function searchRegion({ limit, ...filter }: SearchOptions, self: Command):
   for (const { message } of missingNodes) printWarning(`Incomplete result. ${message}`, self);
   const ofAlias = warnOfAlias({ secret: filter.secret, keyId: last.keyId });
   if (ofAlias !== undefined) printWarning(ofAlias, self);
+  if (standby !== undefined) {
+    printWarning(`This searched only ${region}. Each region records its own calls.`, self);
+  }
   const latest = records.slice(0, limit).reverse();
   const more = last.nextToken !== undefined;
   const count = latest.length.toLocaleString("en-US");
