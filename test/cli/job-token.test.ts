@@ -62,6 +62,16 @@ describe("a command in a CI job", () => {
     assert.match((await step(get, without)).stderr, /id-token: write/);
   });
 
+  it("names the key that a GitLab job lacks", async () => {
+    const { HOLDFAST_ENDPOINT = "", HOLDFAST_CA_FILE = "" } = bench.node.environment;
+    const XDG_CONFIG_HOME = mkdtempSync(join(bench.node.folder, "home"));
+    const environment = { HOLDFAST_ENDPOINT, HOLDFAST_CA_FILE, XDG_CONFIG_HOME, GITLAB_CI: "true" };
+
+    const { stderr } = await runHoldfast(get.split(" "), { environment });
+
+    assert.match(stderr, /HOLDFAST_TOKEN is not set.*add "id_tokens: /);
+  });
+
   it("retries a failure of the token service, up to a limit", async () => {
     const fail = (response: ServerResponse) => void response.writeHead(503).end();
 

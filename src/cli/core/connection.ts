@@ -256,7 +256,7 @@ function fromProfile(
   const endpoint = given["HOLDFAST_ENDPOINT"];
   const profiles = readProfiles();
   const name = named ?? defaultProfile(command, environment, profiles.current);
-  if (name === undefined) return explained(given, `or run ${quotedCommand("login")}`);
+  if (name === undefined) return explained(given, adviseWithoutLogin(given, environment));
   const profile = requireProfile(profiles, name);
   if (endpoint === undefined || hasEndpoints(profile, endpoint)) {
     warnOfOtherToken(command, environment, { name, profile });
@@ -271,6 +271,12 @@ function fromProfile(
     printWarning(`HOLDFAST_ENDPOINT (${endpoint}) overrides the profile "${name}".`, command);
   }
   return withProfile(given, name, profile);
+}
+
+function adviseWithoutLogin(given: Settings, environment: NodeJS.ProcessEnv): string {
+  return environment["GITLAB_CI"] === "true" && !("HOLDFAST_TOKEN" in given)
+    ? 'to use the job\'s own token, add "id_tokens: { HOLDFAST_TOKEN: { aud: holdfast } }" to the job'
+    : `or run ${quotedCommand("login")}`;
 }
 
 /** Variables take precedence, but a user who names a profile expects to act as its principal. */
