@@ -22,6 +22,11 @@ export const openEnvironment: typeof choose = async (environment, purpose, self)
       if (isCallError(error) && ["access_denied", "unrecognized_client"].includes(error.code)) {
         await deleteOfflineCopies(environment, self);
       }
+      // The denial is that of the listing, so it names a level that would not allow the change.
+      if (purpose === "write" && isCallError(error) && error.denial?.needs === "list") {
+        const warning = "A change needs write at least. With list, you can only propose values.";
+        printWarning(warning, self);
+      }
       throw error;
     },
   );
