@@ -65,11 +65,14 @@ async function assertForgotten(page: Page, credential: string): Promise<void> {
   assert.ok(![kept, ...traffic].join().includes(credential));
 }
 
-/** Returns a function that lets the calls of the operation through. */
-async function holdBack(page: Page, operation: string): Promise<() => void> {
+/** Delays the calls whose request includes `text`. Returns a function that lets them through. */
+async function holdBack(page: Page, operation: string, text = ""): Promise<() => void> {
   const gate = new EventEmitter();
   const opened = once(gate, "open");
-  await page.route(`**/${operation}`, (route) => opened.then(() => route.continue()));
+  await page.route(`**/${operation}`, async (route) => {
+    if ((route.request().postData() ?? "").includes(text)) await opened;
+    await route.continue();
+  });
   return () => gate.emit("open");
 }
 
@@ -204,6 +207,20 @@ describeConsole(
       await page.getByRole("menuitem", { name: "Create a sync", disabled: false }).waitFor();
 
       assert.deepEqual(await listFirstLines(), early);
+    });
+
+    it("shows no item of the menu below one whose permission is not known yet", async () => {
+      await storeAll(harness.client, { "slow/prod/KEY": "key", "slow/prod/.environment": {} });
+      const page = await openAs(harness, "own", "slow");
+      const release = await holdBack(page, "CheckPermissions", "RevokeServiceToken");
+      await page.reload();
+      await button(page, "Manage slow/prod/").click();
+      const items = page.getByRole("menuitem");
+      await items.first().waitFor();
+
+      assert.deepEqual(await items.allInnerTexts(), ["Use this environment"]);
+      release();
+      await items.filter({ hasText: "Delete environment" }).waitFor();
     });
 
     it("asks for no syncs if a policy denies listing them", async () => {

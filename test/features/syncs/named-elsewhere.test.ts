@@ -15,6 +15,7 @@ import { theft } from "../../../src/features/incidents/shared/theft.ts";
 import { planRotation } from "../../../src/features/rotation/shared/rotation-setup.ts";
 import { readSources } from "../../../src/features/rotation/shared/surroundings.ts";
 import { callOn } from "../../core/services/access/known-user.ts";
+import { duringListing } from "../environments/shop.ts";
 import { clientOf } from "../replication/oracle/clients.ts";
 import { changesFor } from "../replication/play-environments.ts";
 import { allow, deny } from "../replication/protected-fleet.ts";
@@ -273,23 +274,37 @@ describe("a sync in the reports of other features", () => {
 });
 
 describe("a sync that the writer of a shared folder may not see", () => {
-  it("is counted if it would copy only one name of a renamed variable", async () => {
-    const world = await SyncWorld.open(standIns.github, { "common/KEY": "1", "common/HOST": "2" });
-    const { america } = world.regions;
-    const admin = clientOf(america);
+  let world: SyncWorld;
+  let writer: Principal;
+
+  before(async () => {
+    world = await SyncWorld.open(standIns.github, { "common/KEY": "1", "common/HOST": "2" });
+    const admin = clientOf(world.regions.america);
     await world.save({ "shop/prod/.environment": '{"include":["common/"]}' });
     await admin.putGrant({ holder: "readers/shop/prod/", level: "read", prefix: "common/" });
     const { destination, credential } = world.standIn;
     const selection = { only: [], except: ["KEY"] };
     await admin.createSync({ ...web, destination, credential, url: world.url, selection });
-    const writer = await world.regions.user("writer", allow("holdfast:Status"));
+    writer = await world.regions.user("writer", allow("holdfast:Status"));
     await admin.putGrant({ holder: "user/writer", level: "write", prefix: "common/" });
-    const countFor = async (name: string) => {
-      const changes = changesFor(america, { [`common/${name}`]: undefined, "common/NEW": "1" });
-      const request = { changes, dryRun: true, withEffect: true };
-      return (await clientOf(america, writer).changeSecrets(request)).effect?.hiddenSyncCrossings;
-    };
+  });
 
+  async function countFor(name: string) {
+    const { america } = world.regions;
+    const changes = changesFor(america, { [`common/${name}`]: undefined, "common/NEW": "1" });
+    const request = { changes, dryRun: true, withEffect: true };
+    return (await clientOf(america, writer).changeSecrets(request)).effect?.hiddenSyncCrossings;
+  }
+
+  it("is counted if it would copy only one name of a renamed variable", async () => {
     assert.deepEqual([await countFor("KEY"), await countFor("HOST")], [1, undefined]);
+  });
+
+  it("is counted if no time was left to check it", async () => {
+    const { america, fleet } = world.regions;
+    duringListing(america.group.view, async () => {
+      fleet.clock.advance(31_000);
+    });
+    assert.equal(await countFor("HOST"), 1);
   });
 });
