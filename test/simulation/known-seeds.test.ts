@@ -12,13 +12,16 @@ import { assertSimulated } from "./assert-simulated.ts";
  * to be committed before anybody had heard that it started again. 178: a follower that the quorum
  * needed waited for its snapshot behind a dead one. 810001631: a paused leader woke when faults
  * ended, and replaced the only voter by a learner that stayed down. 930000200: a node resumed a
- * snapshot after a restart that had lost a batch of its staged rows.
+ * snapshot after a restart that had lost a batch of its staged rows. 905710923: an empty voter
+ * installed a delayed snapshot whose configuration no longer had a majority.
  *
  * Two have failed, and come to something else by now. 1291: a damaged row of a new leader, which
  * had not read it yet. 200161: a process that was held up heard of its failed disk after faults had
  * ended.
  */
-const knownSeeds = [178, 1064, 241465, 410224, 420087, 504992, 810001631, 930000200, 1291, 200161];
+const knownSeeds = [
+  178, 1064, 241465, 410224, 420087, 504992, 810001631, 930000200, 1291, 200161, 905710923,
+];
 
 describe("a region of nodes", () => {
   it("stays right, and recovers, with each seed that once failed", async () => {

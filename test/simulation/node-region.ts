@@ -199,9 +199,16 @@ export class Region {
     return { id, disk, spare, reference: this.reference };
   }
 
-  /** At least a majority of all who may count, and maybe no more. */
+  /**
+   * At least a majority of all who may count, and maybe no more.
+   *
+   * An empty node can install a delayed snapshot whose voters have since lost their data. It is no
+   * voter in that old configuration and never campaigns by it, so the region must recover anyway.
+   */
   #chooseFit(): readonly SimNode[] {
-    const electorates = this.#electorates();
+    const hasMajority = (voters: ReadonlySet<NodeId>) => this.#isMajorityIntact(voters, undefined);
+    must(this.#electorates(isVoterIn).every(hasMajority), "faults leave a majority its data");
+    const electorates = this.#electorates().filter(hasMajority);
     const members = new Set(electorates.flatMap((voters) => [...voters]));
     for (const learner of this.reference.configuration.learners) members.add(learner);
     let fit = [...this.nodes.values()].filter((node) => members.has(node.id) && isIntact(node));
@@ -209,7 +216,6 @@ export class Region {
       electorates.every(
         (voters) => 2 * nodes.filter(({ id }) => voters.has(id)).length > voters.size,
       );
-    must(isEnough(fit), "faults leave a majority its data");
     for (const node of [...fit]) {
       const others = fit.filter((one) => one !== node);
       if (this.#random.happens(0.5) && isEnough(others)) fit = others;
@@ -218,16 +224,17 @@ export class Region {
   }
 
   /** Every set of voters by which anybody may come to decide anything. */
-  #electorates(): readonly ReadonlySet<NodeId>[] {
+  #electorates(counts: typeof isVoterIn = () => true): readonly ReadonlySet<NodeId>[] {
     const { applied, configuration } = this.reference;
     this.#proposed = this.#proposed.filter(({ index }) => index > applied);
     const { voters, outgoingVoters, learners } = configuration;
     const known = [configuration];
     for (const id of new Set([...voters, ...outgoingVoters, ...learners])) {
       const node = this.nodes.get(id);
-      const held = node !== undefined && isIntact(node) ? node.disk.configuration() : undefined;
-      if (held !== undefined) known.push(held);
-      if (node?.state !== undefined && isIntact(node)) known.push(node.state.configuration);
+      if (node === undefined || !isIntact(node)) continue;
+      for (const held of [node.disk.configuration(), node.state?.configuration]) {
+        if (held !== undefined && counts(held, id)) known.push(held);
+      }
     }
     return [
       ...known.flatMap((one) => [one.voters, one.outgoingVoters]),
@@ -407,6 +414,10 @@ export class Region {
     this.restarts += 1;
     node.start();
   }
+}
+
+function isVoterIn({ voters, outgoingVoters }: Configuration, id: NodeId): boolean {
+  return voters.has(id) || outgoingVoters.has(id);
 }
 
 function isIntact({ disk, isBeyondRepair }: SimNode): boolean {
