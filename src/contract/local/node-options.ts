@@ -25,7 +25,7 @@ export function nodeOptionsFor(configFile: string): readonly string[] {
     // A parallel scavenge waits for its slowest helper: ten times as long on busy CPUs.
     "--no-parallel-scavenge",
     // After a burst, V8 may take a request's objects for long-lived, and then allocates them in the
-    // old generation for good. A read then takes about a tenth more CPU time.
+    // old generation permanently. A read then takes about a tenth more CPU time.
     "--no-allocation-site-pretenuring",
     // V8 may give an idle heap less headroom than the size of the young generation, and then runs
     // full collections repeatedly under load.
