@@ -24,13 +24,17 @@ const remedies: Readonly<Record<string, string>> = {
   beyond_boundary: "Ask an administrator without a boundary to do this.",
 };
 
-/** Undefined for an error whose message begins with what matters. */
+/**
+ * Undefined for an error whose message begins with what matters. With `level`, the remedy asks for
+ * a grant of that level instead of the one that the denial names.
+ */
 export function splitDenial(
   code: string,
   message: string,
   denial: Denial | undefined,
+  level?: string,
 ): SplitDenial | undefined {
-  let remedy = denial ? remedyFor(denial) : remedies[code];
+  let remedy = denial ? remedyFor(denial, level) : remedies[code];
   if (remedy === undefined) return undefined;
   if (denial?.needs === undefined) return { remedy, details: withoutDecision(message) };
   // The details below leave out the server's message, which names the binding.
@@ -47,7 +51,7 @@ function withoutDecision(message: string): string {
   return message.replace(/ \(decision [^\s)]+\)/, "");
 }
 
-function remedyFor(denial: Denial): string {
+function remedyFor(denial: Denial, level: string | undefined): string {
   const { action, resource, source, limit = source, needs, requestable } = denial;
   const futile = "so a grant would not help. Ask an administrator.";
   const isForPeople = onlyForPeople.some((each) => each === action);
@@ -58,7 +62,7 @@ function remedyFor(denial: Denial): string {
   if (limit === "boundary" || limit === "session") {
     return `Your ${policyKinds[limit]} does not allow this, ${futile}`;
   }
-  if (needs !== undefined) return inGrants(needs, denial);
+  if (needs !== undefined) return inGrants(level ?? needs, denial);
   if (denial.tokenHas !== undefined) {
     return `This service token has ${denial.tokenHas}, and cannot be given more. Anything else needs another credential.`;
   }
@@ -67,11 +71,11 @@ function remedyFor(denial: Denial): string {
   if (action === "secretsmanager:ListSecrets") {
     return "Ask an administrator for a grant on the folder.";
   }
-  const level = keyGrantFor(action);
-  if (level !== undefined && resource !== undefined) {
+  const use = keyGrantFor(action);
+  if (use !== undefined && resource !== undefined) {
     const key = resource.replace(/^arn:(?:[^:]*:){4}(?:key\/)?/, "");
-    const grant = commandLine("key grant", key, "WHO", level);
-    return `You may not ${level} with this key, or this region does not have it. For a grant, ask an administrator to run: ${grant}`;
+    const grant = commandLine("key grant", key, "WHO", use);
+    return `You may not ${use} with this key, or this region does not have it. For a grant, ask an administrator to run: ${grant}`;
   }
   const on =
     resource === undefined
@@ -107,5 +111,9 @@ function inGrants(needs: string, denial: Denial): string {
     const share = commandLine("access grant", shareHolder(shareWith), needs, needsOn);
     return `${lack} ${ask} to share it with ${shareWith}: ${share}`;
   }
-  return `${lack} ${requestable ? requestAdvice(requestable) : `${ask} for that grant.`}`;
+  // If `needs` is above the denial's level, the approval rule may not cover it. Many rules stop at
+  // read, but hardly any at list.
+  const isOpen = requestable !== undefined && (needs === denial.needs || needs === "read");
+  if (!isOpen) return `${lack} ${ask} for that grant.`;
+  return `${lack} ${requestAdvice(requestable.replace(/^\S+/, needs))}`;
 }

@@ -112,6 +112,9 @@ const hints: Partial<Record<CallErrorCode, string>> = {
 /** For a denial: what a command has found to work, which goes before the server's advice. */
 export const firstRemedies = new WeakMap<Error, string>();
 
+/** For the denial of an early step: the higher level that the whole command needs. */
+export const neededLevels = new WeakMap<Error, string>();
+
 /** Replaces the hint for an error's code, where that does not fit the caller. */
 export const ownHints = new WeakMap<Error, string>();
 
@@ -180,6 +183,7 @@ export function reportFailure(
       failure.Code,
       message,
       isCallError(error) ? error.denial : undefined,
+      neededLevels.get(error as Error),
     );
     const lead = denial
       ? `${headline ?? "Access denied."} ${findTokenRemedy(error) ?? withRemedy(denial.remedy)}`

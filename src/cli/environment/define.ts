@@ -116,7 +116,8 @@ export async function update(name: string, options: DefineOptions, self: Command
     if (changesDefinition) {
       throw new UsageError("--protect and --no-protect need a command of their own");
     }
-    using protectable = await openEnvironment(await definable(name, "required"), "write", self);
+    const environment = await definable(name, "required");
+    using protectable = await openEnvironment(environment, "write", self, "manage");
     return await setProtection(protectable, { isProtected: protect, dryRun: options.dryRun });
   }
   if (!changesDefinition) {

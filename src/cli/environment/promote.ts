@@ -37,7 +37,7 @@ export async function promote(
 ): Promise<Output> {
   const [origin, destination] = [await environmentOf(from), await environmentOf(to)];
   using target = await openEnvironment(destination, "write", self);
-  using source = await openEnvironment(origin, "read", self);
+  using source = await openEnvironment(origin, "read", self, "read");
   requireSeparate(source, target);
   const isPartial = source.warnOfGaps(self);
   // A variable that the caller cannot see is not missing.
@@ -144,8 +144,8 @@ export async function diffEnvironments(
   self: Command,
 ): Promise<Output> {
   const [one, other] = [await environmentOf(pair[0]), await environmentOf(pair[1])];
-  using first = await openEnvironment(one, "read", self);
-  using second = await openEnvironment(other, "read", self);
+  using first = await openEnvironment(one, "read", self, "read");
+  using second = await openEnvironment(other, "read", self, "read");
   const sides = [first, second];
   const isPartial = sides.filter((side) => side.warnOfGaps(self)).length > 0;
   const names = [...new Set(sides.flatMap(({ variables }) => [...variables.keys()]))].sort();

@@ -42,7 +42,7 @@ export async function list({ environment, all }: Options, self: Command): Promis
   };
   if (environment !== undefined) {
     const named = { ...(await environmentOf(environment)), isUnread: true } as const;
-    using session = await openEnvironment(named, "write", self);
+    using session = await openEnvironment(named, "write", self, "list");
     return tableOf(await listIn(session.client, session.home).catch(rethrowExplained));
   }
   const [regions, found, gaps] = [regionsOf(self), [] as Proposal[], [] as string[]];

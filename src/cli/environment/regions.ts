@@ -10,24 +10,25 @@ import { clientOptionsOf, connect } from "../core/connection.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
 import { printWarning } from "../core/output.ts";
 import type { Environment } from "../run/project.ts";
-import { Session } from "./session.ts";
+import { rethrowNeeding, type NeededLevel } from "./needed-level.ts";
+import { Session, type EnvironmentOptions } from "./session.ts";
 
 /**
  * The nearest region that responds, or for a write the folder's primary region. A variable that is
- * written in any other would never reach that.
+ * written in any other would never reach that. `level` is the grant that the whole command needs.
  */
-export const openEnvironment: typeof choose = async (environment, purpose, self) => {
+export async function openEnvironment(
+  environment: Environment,
+  purpose: "read" | "write",
+  self: Command,
+  level: NeededLevel = usualLevel(purpose, self),
+): Promise<Session> {
   const session = await chooseAfterMove(environment, purpose, self).catch(
     async (error: unknown) => {
       if (isCallError(error) && ["access_denied", "unrecognized_client"].includes(error.code)) {
         await deleteOfflineCopies(environment, self);
       }
-      // The denial is that of the listing, so it names a level that would not allow the change.
-      if (purpose === "write" && isCallError(error) && error.denial?.needs === "list") {
-        const warning = "A change needs write at least. With list, you can only propose values.";
-        printWarning(warning, self);
-      }
-      throw error;
+      return rethrowNeeding(level, environment)(error);
     },
   );
   if (session.tokenWarning !== undefined) printWarning(session.tokenWarning, self);
@@ -35,7 +36,11 @@ export const openEnvironment: typeof choose = async (environment, purpose, self)
     printWarning(warning, self);
   };
   return session;
-};
+}
+
+function usualLevel(purpose: "read" | "write", self: Command): NeededLevel {
+  return purpose === "read" || self.opts<EnvironmentOptions>().propose ? "list" : "write";
+}
 
 export async function deleteOfflineCopies(environment: Environment, self: Command): Promise<void> {
   // A token that came through a pipe cannot be read again.

@@ -36,7 +36,8 @@ export async function setUpRotation(
   options: EnvironmentOptions & RotationChoices,
   self: Command,
 ): Promise<Output> {
-  using session = await openEnvironment(await environmentOf(options.environment), "write", self);
+  const environment = await environmentOf(options.environment);
+  using session = await openEnvironment(environment, "write", self, "manage");
   const { client } = session;
   for (const each of [name, ...(options.sameServer ?? [])]) session.require(each);
   if (options.superuser !== undefined) await requireSuperuser(client, options.superuser);

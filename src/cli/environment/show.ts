@@ -79,7 +79,8 @@ export async function list(
 ): Promise<Output> {
   const environment = await environmentOf(options.environment);
   const local = overridesOf(environment);
-  using session = await openEnvironment(environment, "read", self);
+  const level = options.showValues ? "read" : "list";
+  using session = await openEnvironment(environment, "read", self, level);
   if (options.showValues) await session.requireReadable();
   // Someone who proposes changes may be allowed to list only the environment's own folder.
   const hasGaps = session.warnOfGaps(self, session.folders.slice(-1));

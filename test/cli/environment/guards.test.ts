@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { after, before, beforeEach, describe, it } from "mocha";
+import { neededLevels } from "../../../src/cli/core/errors.ts";
+import { rethrowNeeding } from "../../../src/cli/environment/needed-level.ts";
 import { sendProposal } from "../../../src/cli/environment/propose.ts";
 import type { Session } from "../../../src/cli/environment/session.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
@@ -91,6 +93,58 @@ describe("a command for an environment", () => {
     assert.match(stderr, /holdfast set KEY -e APP\/prod\//);
     await admin.store({ "prod/NODE_OPTIONS": "-v" });
     await admin.fails("run -e APP/prod/ -- true", /holdfast unset NODE_OPTIONS -e APP\/prod\//);
+  });
+
+  it("names the level that the whole command needs, if the user has no grant", async () => {
+    admin.write("holdfast.yaml", "version: 3\napplication: APP/\n");
+    await admin.as("lead");
+    await admin.typed("access approval set APP/prod/ --level read --approvers user/lead-APP");
+    const dana = await admin.as("dana", "write APP/dev/", "read APP/base/");
+    const request = (level: string) =>
+      `${level}. You may request access: holdfast access request ${level} `;
+    const levels = {
+      "set -e prod KEY=1": "write. Ask a manager",
+      "env update prod --offline 1d": "write. Ask a manager",
+      "env update prod --protect": "manage. Ask a manager",
+      "rotation setup KEY -e prod": "manage. Ask a manager",
+      "undo 0123abcd -e prod": "write. Ask a manager",
+      "restore -e prod --at 1h": "write. Ask a manager",
+      "promote dev prod": "write. Ask a manager",
+      "promote prod dev": request("read"),
+      "diff dev prod": request("read"),
+      "diff prod dev": request("read"),
+      "diff prod --at 1h": request("read"),
+      "list -e prod --show-values": request("read"),
+      "list -e prod --show-values --at 1h": request("read"),
+      "export past.env -e prod --at 1h": request("read"),
+      "export now.env -e prod": request("read"),
+      "set -e prod KEY=1 --propose --reason Why": request("list"),
+      "proposal list -e prod": request("list"),
+      "list -e prod": request("list"),
+    };
+
+    for (const [line, level] of Object.entries(levels)) {
+      const { output } = await dana.here(line);
+      assert.ok(
+        output.startsWith(`Access denied. You have no grant on APP/prod/, and this needs ${level}`),
+        output,
+      );
+    }
+  });
+
+  it("raises only a denial of the listing of its own folder to that level", () => {
+    const rethrow = rethrowNeeding("write", { folders: ["base/", "prod/"] });
+    const raised = ["list prod/", "list base/", "manage prod/"].map((lack) => {
+      const [needs, needsOn] = lack.split(" ");
+      const error = Object.assign(new Error(), {
+        name: "HoldfastError",
+        denial: { needs, needsOn },
+      });
+      assert.throws(() => rethrow(error), error);
+      return neededLevels.get(error);
+    });
+
+    assert.deepEqual(raised, ["write", undefined, undefined]);
   });
 
   it("changes nothing in a dry run", async () => {

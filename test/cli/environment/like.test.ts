@@ -62,14 +62,6 @@ describe("setting up an application", () => {
     assert.doesNotMatch(output, /APP\/prod\/ exists/);
   });
 
-  it("lets a change name the level that it needs, if the user has no grant", async () => {
-    const admin = Workspace.project(node);
-    await admin.ok("setup APP --yes");
-    const dana = await admin.as("dana", "write APP/dev/");
-
-    await dana.fails("set -e prod KEY=1", /A change needs write at least/);
-  });
-
   it("like another changes nothing in a dry run, or without consent", async () => {
     assert.match((await space.here("setup APP --like api --dry-run")).output, /with dev, prod\./);
     assert.notEqual((await space.here("setup APP --like api")).exitCode, 0);
