@@ -9,15 +9,14 @@ const plain = encodeToken({ ...issuer, token: "x" });
 const standby = encodeToken({ ...issuer, token: `${standbyMark}x` });
 
 describe("holdfast audit search", () => {
-  it("says that it covers one region only if there is a standby", async () => {
+  it("says that it covers one region only if another is linked", async () => {
     const warnings = [];
-    for (const more of [{}, { standby: { activeRegion: "here", otherRegions: ["far"] } }]) {
-      const status = { members: [], region: "here", ...more };
-      await using bench = await CommandBench.open(() => Promise.resolve({}), { status });
+    for (const regions of [[], ["here"], ["here", "far"]]) {
+      await using bench = await CommandBench.open(() => Promise.resolve({ regions }));
       warnings.push((await bench.holdfast("audit search")).stderr);
     }
-    assert.equal(warnings[0], "");
-    assert.match(warnings[1] ?? "", /searched only here/);
+    assert.deepEqual(warnings.slice(0, 2), ["", ""]);
+    assert.match(warnings[2] ?? "", /searched only here, and not far/);
   });
 });
 

@@ -87,7 +87,7 @@ describe("setting up a standby", () => {
   it("says that a search of the audit log covers one of the regions", async () => {
     const { stderr } = await run(america, "audit search --limit 1");
 
-    assert.match(stderr, /searched only us-east-1. Each region records its own calls/);
+    assert.match(stderr, /searched only us-east-1, and not eu-west-1/);
   });
 
   it("adds the standby's CA to the installer's lines on the sign-in page", async () => {

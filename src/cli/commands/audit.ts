@@ -107,7 +107,6 @@ interface SearchOptions extends AuditFilter {
 /** Prints what a search of files prints, but stops at the limit instead of counting the rest. */
 async function searchRegion({ limit, ...filter }: SearchOptions, self: Command): Promise<Output> {
   using client = await connect(clientOptionsOf(self));
-  const { region = "", standby } = await client.status();
   using progress = showProgress("Searching records", limit);
   const [since, until] = [filter.since, filter.until].map((text) =>
     text === undefined ? undefined : Math.max(0, Date.parse(text)),
@@ -117,10 +116,7 @@ async function searchRegion({ limit, ...filter }: SearchOptions, self: Command):
     const maxResults = Math.max(1, Math.min(1_000, limit - records.length));
     return client.searchAudit({ ...filter, since, until, maxResults, nextToken });
   });
-  let last: Pick<SearchAuditResponse, "missingNodes" | "lostLogs" | "nextToken" | "keyId"> = {
-    missingNodes: [],
-    lostLogs: [],
-  };
+  let last: Omit<SearchAuditResponse, "records"> = { missingNodes: [], lostLogs: [], regions: [] };
   for await (const page of pages) {
     last = page;
     records.push(...page.records.map(({ json = "" }) => JSON.parse(json) as SearchedEvent));
@@ -138,8 +134,10 @@ async function searchRegion({ limit, ...filter }: SearchOptions, self: Command):
   for (const { message } of missingNodes) printWarning(`Incomplete result. ${message}`, self);
   const ofAlias = warnOfAlias({ secret: filter.secret, keyId: last.keyId });
   if (ofAlias !== undefined) printWarning(ofAlias, self);
-  if (standby !== undefined) {
-    printWarning(`This searched only ${region}. Each region records its own calls.`, self);
+  const [region = "", ...linked] = last.regions;
+  if (linked.length > 0) {
+    const scope = `This searched only ${region}, and not ${linked.join(" or ")}.`;
+    printWarning(`${scope} Each region records its own calls.`, self);
   }
   const latest = records.slice(0, limit).reverse();
   const more = last.nextToken !== undefined;

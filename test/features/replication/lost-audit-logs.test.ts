@@ -25,6 +25,12 @@ describe("audit logs that a region has lost", () => {
     return reasons;
   }
 
+  it("do not include the logs of a linked region, which a search names instead", async () => {
+    const { america, europe } = regions;
+    const searched = await europe.call("SearchAudit", {});
+    assert.deepEqual([searched.regions, searched.lostLogs], [[europe.name, america.name], []]);
+  });
+
   for (const isForgotten of [false, true]) {
     it(`are a gap once it is ${isForgotten ? "forgotten, " : ""}rebuilt and linked, but not after a link alone`, async () => {
       const link = async () => {

@@ -17,6 +17,7 @@ import type { ServiceDeps } from "../deps.ts";
 import { findKey, keySearch } from "../keys/find-key.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
+import { allRegions } from "../prediction/who.ts";
 import { auditHeads, lostLogs } from "./lost-logs.ts";
 import {
   memberIds,
@@ -84,6 +85,7 @@ export const searchAudit: Handler<"SearchAudit"> = async (call, request) => {
   return {
     ...page,
     keyId,
+    regions: await allRegions(call),
     nextToken: next.length === 0 ? undefined : sealPosition(call, listing, [...next, ...missing]),
     missingNodes: missing.map((each) => missingNode(...each)),
     lostLogs: (await lostLogs(call, await auditHeads(call), request.since ?? 0)).map(
