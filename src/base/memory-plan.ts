@@ -25,7 +25,8 @@ export function memoryPlan(memoryMiB: number = memorySetting.default): MemoryPla
     // With 8 MiB instead of 16, a node would save about 15 MiB, but scavenge twice as often, and a
     // read would take up to a tenth more CPU time.
     semiSpaceMiB: partOfMemory(32, 32),
-    // Under writes, 43% instead of 57% would save about 5 MiB, and double the full collections.
+    // The default is 57%. With 43%, a node would save about 5 MiB under writes, but it would run
+    // twice as many full collections.
     heapGrowthPercent: partOfMemory(9, 200),
     writeBufferBytes: bytes(32, 32),
     blockCacheBytes: bytes(32, 256),

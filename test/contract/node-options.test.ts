@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
@@ -23,4 +24,11 @@ describe("the options of Node.js for a node", () => {
       assert.ok(options.includes(`--heap-growing-percent=${growth}`), options.join(" "));
     });
   }
+
+  it("turn off pretenuring with a flag that this version of V8 knows", () => {
+    const options = nodeOptionsFor("absent.json");
+
+    assert.ok(options.includes("--no-allocation-site-pretenuring"));
+    assert.equal(spawnSync(process.execPath, [...options, "--eval", ""]).status, 0);
+  });
 });

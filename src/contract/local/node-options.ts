@@ -24,8 +24,8 @@ export function nodeOptionsFor(configFile: string): readonly string[] {
     `--max-semi-space-size=${plan.semiSpaceMiB}`,
     // A parallel scavenge waits for its slowest helper: ten times as long on busy CPUs.
     "--no-parallel-scavenge",
-    // After a burst, V8 may take a request's objects for long-lived, and then allocates them in the
-    // old generation permanently. A read then takes about a tenth more CPU time.
+    // After a burst, V8 may conclude that a request's objects are long-lived, and from then on it
+    // allocates them in the old generation. A read then takes about a tenth more CPU time.
     "--no-allocation-site-pretenuring",
     // V8 may give an idle heap less headroom than the size of the young generation, and then runs
     // full collections repeatedly under load.
