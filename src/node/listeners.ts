@@ -37,7 +37,7 @@ export async function openListeners(
   administrator: CredentialStore,
 ): Promise<Listeners> {
   const { configuration, log, clock, metrics } = deps;
-  const { nodeId, region, listen, hostNames } = configuration;
+  const { listen, hostNames } = configuration;
   const pipeline = pipelineOf(deps, administrator);
   const proxies = new TrustedProxies(configuration.trustedProxies);
   const shared = { pipeline, proxies, clock, entropy, onLimit: metrics.countLimit };
@@ -72,7 +72,7 @@ export async function openListeners(
       limits: { ...connections, onLimit: metrics.countLimit, proxies },
     }),
   ]);
-  log.notice("The node is listening", { nodeId, region, address: listen.grpc });
+  log.notice("The node is listening", { address: listen.grpc });
   return {
     poll: () => {
       const isServing = isOpen(deps) && deps.raft.status().leader !== undefined;

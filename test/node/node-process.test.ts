@@ -142,6 +142,17 @@ describe("the process of a node", () => {
     assert.equal(await exitCodeWithoutKey(), 75);
   });
 
+  it("logs no field twice, which strict readers of JSON reject", async () => {
+    const child = start();
+    const lines = (await said(child, "The node is listening")).split("\n");
+    child.kill();
+    await once(child, "exit");
+
+    const line = lines.find((each) => each.includes("The node is listening")) ?? "";
+    assert.match(line, /"nodeId":.*"region":/);
+    assert.equal(JSON.stringify(JSON.parse(line)), line);
+  });
+
   it("never runs with an inspector, however early SIGUSR1 comes", async () => {
     const child = start();
     let text = "";

@@ -4,10 +4,14 @@ import { pino } from "pino";
 
 export type LogLevel = "fatal" | "error" | "warn" | "info" | "debug" | "trace" | "silent";
 
-/** The fields that a line may have besides its message. */
+/** Every line has these fields. A call cannot pass them, because its line would have them twice. */
+export interface LogBindings {
+  readonly nodeId?: string;
+  readonly region?: string;
+}
+
+/** The other fields that a line may have besides its message. */
 export interface LogFields {
-  readonly nodeId?: string | undefined;
-  readonly region?: string | undefined;
   readonly address?: string | undefined;
   readonly role?: string | undefined;
   readonly term?: number | undefined;
@@ -26,7 +30,7 @@ export interface Log {
   notice(sentence: string, fields?: LogFields): void;
 }
 
-export function createLog(level: LogLevel, bindings: LogFields): Log {
+export function createLog(level: LogLevel, bindings: LogBindings): Log {
   // Synchronous, so that the last line before an exit is not lost.
   const logger = pino({ level, base: bindings }, pino.destination({ dest: 1, sync: true }));
   return {
