@@ -4,13 +4,13 @@ import { pino } from "pino";
 
 export type LogLevel = "fatal" | "error" | "warn" | "info" | "debug" | "trace" | "silent";
 
-/** Every line has these fields. A call cannot pass them, because its line would have them twice. */
+/** The logger adds these fields to every line. `LogFields` omits them, so that none appears twice. */
 export interface LogBindings {
   readonly nodeId?: string;
   readonly region?: string;
 }
 
-/** The other fields that a line may have besides its message. */
+/** The fields that a caller may add to the message of one line. */
 export interface LogFields {
   readonly address?: string | undefined;
   readonly role?: string | undefined;
