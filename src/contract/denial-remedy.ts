@@ -8,6 +8,7 @@ import {
   accessErrors,
   policyKinds,
   requestAdvice,
+  requestCommand,
   type Denial,
   explainBinding,
 } from "./errors/access.ts";
@@ -111,9 +112,10 @@ function inGrants(needs: string, denial: Denial): string {
     const share = commandLine("access grant", shareHolder(shareWith), needs, needsOn);
     return `${lack} ${ask} to share it with ${shareWith}: ${share}`;
   }
-  // If `needs` is above the denial's level, the approval rule may not cover it. Many rules stop at
-  // read, but hardly any at list.
-  const isOpen = requestable !== undefined && (needs === denial.needs || needs === "read");
-  if (!isOpen) return `${lack} ${ask} for that grant.`;
-  return `${lack} ${requestAdvice(requestable.replace(/^\S+/, needs))}`;
+  if (requestable === undefined) return `${lack} ${ask} for that grant.`;
+  const [checkedLevel, folder = needsOn] = requestable.split(" ");
+  if (checkedLevel === needs) return `${lack} ${requestAdvice(requestable)}`;
+  // The server has checked the approval rules only for a lower level than the command needs.
+  const request = `If an approval rule covers ${needs}, you can request it: ${requestCommand(needs, folder)}`;
+  return `${lack} ${ask} for that grant. ${request}`;
 }

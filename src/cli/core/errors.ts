@@ -12,6 +12,7 @@ import { durationOf } from "../../base/time-text.ts";
 import type { CallErrorCode, HoldfastError } from "../../client/call-errors.ts";
 import { splitDenial } from "../../contract/denial-remedy.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { findNeededLevel } from "./needed-level.ts";
 
 export const exitCodes = { success: 0, failure: 1, usage: 2, unreachable: 3 } as const;
 
@@ -112,9 +113,6 @@ const hints: Partial<Record<CallErrorCode, string>> = {
 /** For a denial: what a command has found to work, which goes before the server's advice. */
 export const firstRemedies = new WeakMap<Error, string>();
 
-/** For the denial of an early step: the higher level that the whole command needs. */
-export const neededLevels = new WeakMap<Error, string>();
-
 /** Replaces the hint for an error's code, where that does not fit the caller. */
 export const ownHints = new WeakMap<Error, string>();
 
@@ -179,12 +177,8 @@ export function reportFailure(
     const requestId = failure.DecisionId === undefined ? failure.RequestId : undefined;
     const request = requestId === undefined ? "" : `, request ${requestId}`;
     const type = failure.Type === undefined ? "" : ` (${failure.Type}${request})`;
-    const denial = splitDenial(
-      failure.Code,
-      message,
-      isCallError(error) ? error.denial : undefined,
-      neededLevels.get(error as Error),
-    );
+    const cause = isCallError(error) ? error.denial : undefined;
+    const denial = splitDenial(failure.Code, message, cause, findNeededLevel(command, cause));
     const lead = denial
       ? `${headline ?? "Access denied."} ${findTokenRemedy(error) ?? withRemedy(denial.remedy)}`
       : [headline ?? [], message].flat().join(" ");

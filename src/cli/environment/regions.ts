@@ -8,14 +8,15 @@ import { hasVariables } from "../../features/environments/shared/variables.ts";
 import { attempt } from "../core/attempt.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
+import { noteNeededLevel, type NeededLevel } from "../core/needed-level.ts";
 import { printWarning } from "../core/output.ts";
 import type { Environment } from "../run/project.ts";
-import { rethrowNeeding, type NeededLevel } from "./needed-level.ts";
 import { Session, type EnvironmentOptions } from "./session.ts";
 
 /**
  * The nearest region that responds, or for a write the folder's primary region. A variable that is
- * written in any other would never reach that. `level` is the grant that the whole command needs.
+ * written in another region would never reach the primary one. `level` is the grant level that the
+ * whole command needs on the environment's own folder.
  */
 export async function openEnvironment(
   environment: Environment,
@@ -23,12 +24,13 @@ export async function openEnvironment(
   self: Command,
   level: NeededLevel = usualLevel(purpose, self),
 ): Promise<Session> {
+  noteNeededLevel(self, environment.folders.at(-1) ?? "", level);
   const session = await chooseAfterMove(environment, purpose, self).catch(
     async (error: unknown) => {
       if (isCallError(error) && ["access_denied", "unrecognized_client"].includes(error.code)) {
         await deleteOfflineCopies(environment, self);
       }
-      return rethrowNeeding(level, environment)(error);
+      throw error;
     },
   );
   if (session.tokenWarning !== undefined) printWarning(session.tokenWarning, self);

@@ -14,7 +14,6 @@ import { CommandFailure, UsageError } from "../core/errors.ts";
 import { isoDate, printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
 import { findChanges } from "./history.ts";
-import { rethrowNeeding } from "./needed-level.ts";
 import { openForHistory, targetOf } from "./past.ts";
 import type { Session } from "./session.ts";
 
@@ -31,13 +30,13 @@ export async function undo(changeId: string, options: UndoOptions, self: Command
     );
   }
   using session = await openForHistory(options.environment, "write", self);
-  const { client, home, environment } = session;
+  const { client, home } = session;
   const {
     changes: [change],
     gaps,
-  } = await findChanges(session, { changeId }, 1).catch(rethrowNeeding("write", environment));
+  } = await findChanges(session, { changeId }, 1);
   if (change === undefined) {
-    const message = `${labelOf(environment)} has no change ${changeId}`;
+    const message = `${labelOf(session.environment)} has no change ${changeId}`;
     throw new CommandFailure(
       "change_not_found",
       message,
@@ -48,7 +47,7 @@ export async function undo(changeId: string, options: UndoOptions, self: Command
   const names = byFolder.get(home);
   const others = [...byFolder.keys()]
     .filter((folder) => folder !== home)
-    .map((folder) => quotedCommand("undo", changeId, { environment: folder }))
+    .map((environment) => quotedCommand("undo", changeId, { environment }))
     .join(" and ");
   if (names === undefined) throw nothingToUndo(home, others);
   await requireWritable(session, [...names]);
@@ -109,7 +108,7 @@ export async function restoreEnvironment(
   const { client, home, environment } = session;
   const { at, deleteNew } = options;
   const request = { ...targetOf(environment), at, view: "restore", deleteNew };
-  const past = await client.getPastEnvironment(request).catch(rethrowNeeding("write", environment));
+  const past = await client.getPastEnvironment(request);
   if (past.ownSecrets.length + past.gaps.length === 0) {
     const hint = `Run ${quotedCommand("env list")} to see the environments.`;
     throw new CommandFailure("secret_not_found", `${labelOf(environment)} has no secrets`, hint);

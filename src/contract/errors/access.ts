@@ -115,7 +115,11 @@ export function decisionNote(decision: string | undefined): string {
 
 export function requestAdvice(requestable: string): string {
   const [level, folder] = requestable.split(" ") as [string, string];
-  return `You may request access: ${commandLine("access request", level, folder, { for: "1h", reason: "TEXT" })}`;
+  return `You may request access: ${requestCommand(level, folder)}`;
+}
+
+export function requestCommand(level: string, folder: string): string {
+  return commandLine("access request", level, folder, { for: "1h", reason: "TEXT" });
 }
 
 const noSuchEntity: ErrorStatus = ["NOT_FOUND", "NoSuchEntityException"];

@@ -1,9 +1,9 @@
 // When the commands for environments and proposals stop, warn or mask, and what a node audits.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
+import { Command } from "commander";
 import { after, before, beforeEach, describe, it } from "mocha";
-import { neededLevels } from "../../../src/cli/core/errors.ts";
-import { rethrowNeeding } from "../../../src/cli/environment/needed-level.ts";
+import { findNeededLevel, noteNeededLevel } from "../../../src/cli/core/needed-level.ts";
 import { sendProposal } from "../../../src/cli/environment/propose.ts";
 import type { Session } from "../../../src/cli/environment/session.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
@@ -100,27 +100,30 @@ describe("a command for an environment", () => {
     await admin.as("lead");
     await admin.typed("access approval set APP/prod/ --level read --approvers user/lead-APP");
     const dana = await admin.as("dana", "write APP/dev/", "read APP/base/");
+    // A request is certain to be covered only at the level that the server has checked.
+    const command = (level: string) => `holdfast access request ${level} APP/prod/ `;
+    const checked = (level: string) => `${level}. You may request access: ${command(level)}`;
     const request = (level: string) =>
-      `${level}. You may request access: holdfast access request ${level} `;
+      `${level}. Ask a manager of APP/prod/ for that grant. If an approval rule covers ${level}, you can request it: ${command(level)}`;
     const levels = {
-      "set -e prod KEY=1": "write. Ask a manager",
-      "env update prod --offline 1d": "write. Ask a manager",
-      "env update prod --protect": "manage. Ask a manager",
-      "rotation setup KEY -e prod": "manage. Ask a manager",
-      "undo 0123abcd -e prod": "write. Ask a manager",
-      "restore -e prod --at 1h": "write. Ask a manager",
-      "promote dev prod": "write. Ask a manager",
+      "set -e prod KEY=1": request("write"),
+      "env update prod --offline 1d": request("write"),
+      "env update prod --protect": request("manage"),
+      "rotation setup KEY -e prod": request("manage"),
+      "undo 0123abcd -e prod": request("write"),
+      "restore -e prod --at 1h": request("write"),
+      "promote dev prod": request("write"),
       "promote prod dev": request("read"),
       "diff dev prod": request("read"),
       "diff prod dev": request("read"),
-      "diff prod --at 1h": request("read"),
+      "diff prod --at 1h": checked("read"),
       "list -e prod --show-values": request("read"),
-      "list -e prod --show-values --at 1h": request("read"),
-      "export past.env -e prod --at 1h": request("read"),
-      "export now.env -e prod": request("read"),
-      "set -e prod KEY=1 --propose --reason Why": request("list"),
-      "proposal list -e prod": request("list"),
-      "list -e prod": request("list"),
+      "list -e prod --show-values --at 1h": checked("read"),
+      "export past.env -e prod --at 1h": checked("read"),
+      "export now.env -e prod": checked("read"),
+      "set -e prod KEY=1 --propose --reason Why": checked("list"),
+      "proposal list -e prod": checked("list"),
+      "list -e prod": checked("list"),
     };
 
     for (const [line, level] of Object.entries(levels)) {
@@ -130,19 +133,21 @@ describe("a command for an environment", () => {
         output,
       );
     }
+    assert.match(
+      (await dana.here("env create other")).output,
+      /no grant on APP\/other\/, and this needs write\. Ask a manager of APP\/other\/ for that grant\.\n/,
+    );
   });
 
   it("raises only a denial of the listing of its own folder to that level", () => {
-    const rethrow = rethrowNeeding("write", { folders: ["base/", "prod/"] });
-    const raised = ["list prod/", "list base/", "manage prod/"].map((lack) => {
-      const [needs, needsOn] = lack.split(" ");
-      const error = Object.assign(new Error(), {
-        name: "HoldfastError",
-        denial: { needs, needsOn },
-      });
-      assert.throws(() => rethrow(error), error);
-      return neededLevels.get(error);
-    });
+    const command = new Command();
+    noteNeededLevel(command, "prod/", "write");
+    noteNeededLevel(command, "dev/", "read");
+    const raised = [
+      { needs: "list", needsOn: "prod/" },
+      { needs: "list", needsOn: "base/" },
+      { needs: "manage", needsOn: "prod/" },
+    ].map((denial) => findNeededLevel(command, denial));
 
     assert.deepEqual(raised, ["write", undefined, undefined]);
   });
