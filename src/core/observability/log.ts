@@ -4,7 +4,7 @@ import { pino } from "pino";
 
 export type LogLevel = "fatal" | "error" | "warn" | "info" | "debug" | "trace" | "silent";
 
-/** The logger adds these fields to every line. `LogFields` omits them, so that none appears twice. */
+/** The logger adds these fields to every line. `LogFields` omits them to avoid duplicates. */
 export interface LogBindings {
   readonly nodeId?: string;
   readonly region?: string;
