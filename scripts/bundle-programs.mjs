@@ -6,8 +6,8 @@
 //   chunks/GROUP/*.cjs        the code; what `import()` names, such as a driver, loads on demand
 //   chunks/GROUP/RUNTIME/     V8's compiled form of each chunk
 //
-// The chunks are CommonJS, because Node.js 20 has no code cache for ES modules. So a program cannot
-// use top-level await.
+// The chunks are CommonJS, because the loader gives their cache to `vm.Script`, which cannot
+// compile an ES module. So a program cannot use top-level await.
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
@@ -239,7 +239,7 @@ function withMinifiedLibraries() {
         /** @type {import("esbuild").TransformOptions} */
         const names = isGenerated ? { format: "cjs" } : { keepNames: true };
         chunk.code = (
-          await transform(chunk.code, { ...names, minify: true, target: "node20" })
+          await transform(chunk.code, { ...names, minify: true, target: "node26" })
         ).code;
       }
     },

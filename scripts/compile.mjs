@@ -59,7 +59,7 @@ async function compile(output, source) {
   }
   const { code, map } = await transform(text, {
     loader: "ts",
-    target: "node20.19",
+    target: "node26",
     sourcefile: source,
     sourceRoot: `${relative(dirname(output), ".")}/`,
     sourcemap: true,
@@ -67,16 +67,10 @@ async function compile(output, source) {
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
   });
   const imports = /((?:^(?:import|export|\}) (?:.*from )?|\bimport\()"\.[^"]+)\.ts"/gm;
-  // esbuild lowers `using` with a function-scoped error flag that it never clears, so a loop that
-  // catches an error would throw it again on every later pass.
-  const lowered = code.replaceAll(
-    /(__callDispose\(_stack\d*, _error\d*, )(_hasError\d*)\)/g,
-    "$1[$2, ($2 = false)][0])",
-  );
   writeFileSync(`${output}.map`, map);
   writeFileSync(
     output,
-    `${lowered.replaceAll(imports, '$1.js"')}//# sourceMappingURL=${basename(output)}.map\n`,
+    `${code.replaceAll(imports, '$1.js"')}//# sourceMappingURL=${basename(output)}.map\n`,
     { mode: text.startsWith("#!") ? 0o755 : 0o644 },
   );
 }

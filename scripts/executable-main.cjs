@@ -9,11 +9,9 @@ const { getRawAsset } = require("node:sea");
 const { loadFrom } = require("./load-bundle.cjs");
 
 const root = `${process.execPath}/`;
-const contents = /** @type {ArrayBuffer} */ (getRawAsset("contents"));
+const contents = getRawAsset("contents");
 /** @type {{ places: Record<string, [offset: number, length: number]> }} */
-const { places } = JSON.parse(
-  Buffer.from(/** @type {ArrayBuffer} */ (getRawAsset("index"))).toString(),
-);
+const { places } = JSON.parse(Buffer.from(getRawAsset("index")).toString());
 
 /** The bundled program of each link, and the function that runs it. */
 const keyPrograms = new Map([

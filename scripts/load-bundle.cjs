@@ -1,6 +1,12 @@
 // Loads a bundled program with the code that V8 compiled for it during the build. The cache is part
 // of the installation and is never written at run time, so it is as trustworthy as the code itself.
 "use strict";
+// npm installs a package despite its `engines`, and an older Node.js would report a syntax error.
+if (parseInt(process.versions.node) < 26) {
+  console.error(`Holdfast needs Node.js 26 or later; this is ${process.versions.node}.`);
+  process.exit(1);
+}
+
 const { existsSync, readFileSync } = require("node:fs");
 const { createRequire, isBuiltin } = require("node:module");
 const path = require("node:path");

@@ -7,8 +7,6 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
-  chmodSync,
-  copyFileSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -29,8 +27,10 @@ const output = resolve(process.env["INIT_CWD"] ?? ".", process.argv[2] ?? resolv
 /** The bundles load these from node_modules (bundle-programs.mjs). */
 const externalPackages = ["level", "tweetnacl"];
 
+/** Some installations have only the program. They get our copy of their release line's licence. */
 const nodeLicence = ["LICENSE", "share/doc/nodejs/LICENSE", "share/doc/node/LICENSE"]
   .map((path) => join(dirname(process.execPath), "..", path))
+  .concat(`scripts/licenses/node-${parseInt(process.versions.node)}.txt`)
   .find((path) => existsSync(path));
 
 const obstacle = findObstacle();
@@ -139,21 +139,14 @@ async function writeExecutable(file, paths) {
   });
   const config = {
     main: "main.cjs",
-    output: "blob",
+    output: file,
     disableExperimentalSEAWarning: true,
     assets: { contents: "contents", index: "index" },
   };
   writeFileSync(inWork("config.json"), JSON.stringify(config));
   const options = { cwd: dirname(file), stdio: /** @type {const} */ ("pipe") };
-  execFileSync(process.execPath, ["--experimental-sea-config", "config.json"], options);
-
-  copyFileSync(process.execPath, file);
-  chmodSync(file, 0o755);
-  // macOS on arm64 runs only signed code, and the injection would break the signature of Node.js.
-  if (process.platform === "darwin") execFileSync("codesign", ["--remove-signature", file]);
-  const postject = [resolve("node_modules/postject/dist/cli.js"), file, "NODE_SEA_BLOB", "blob"];
-  const fuse = ["--sentinel-fuse", "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2"];
-  execFileSync(process.execPath, [...postject, ...fuse, "--macho-segment-name=NODE_SEA"], options);
+  execFileSync(process.execPath, ["--build-sea", "config.json"], options);
+  // macOS on arm64 runs only signed code.
   if (process.platform === "darwin") execFileSync("codesign", ["--sign", "-", file]);
 }
 

@@ -87,16 +87,9 @@ process.env["INIT_CWD"] ??= process.cwd();
 process.chdir(resolve(import.meta.dirname, ".."));
 process.exitCode = await main();
 
-/** The intersection of the `engines` of our dependencies. */
-function isNodeSupported() {
-  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-  return major >= 24 || (major === 22 && minor >= 13) || (major === 20 && minor >= 19);
-}
-
 async function main() {
-  if (!isNodeSupported()) {
-    const wanted = "Node.js 20.19 or later in line 20, 22.13 or later in line 22, or 24 and later";
-    console.error(`Holdfast needs ${wanted}; this is ${process.versions.node}.`);
+  if (parseInt(process.versions.node) < 26) {
+    console.error(`Holdfast needs Node.js 26 or later; this is ${process.versions.node}.`);
     return 1;
   }
   if (process.env["npm_config_global"] === "true" && /[\\/]git-clone/.test(process.cwd())) {

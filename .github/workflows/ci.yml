@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 100
     container:
       # This is the oldest supported Node.js.
-      image: node:20-bookworm
+      image: node:26-bookworm
       # The tests create namespaces and mount file systems.
       options: --privileged --init
     steps:

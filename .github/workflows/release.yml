@@ -28,7 +28,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           check-latest: true
           package-manager-cache: false
       - name: Check that the tag is the package's version

@@ -3,7 +3,7 @@
 #   docker build --tag holdfast:0.9.0 cluster/container
 
 # Needs glibc, a shell, Node.js and npm; and either tini or apt-get.
-ARG BASE=docker.io/library/node:22-bookworm-slim
+ARG BASE=docker.io/library/node:26-bookworm-slim
 FROM ${BASE}
 
 ARG PACKAGE=holdfast-0.9.0.tgz

@@ -89,6 +89,6 @@ function report(message: StartReport): Promise<void> {
 
 function leave(server: ControlServer): void {
   server.close();
-  if (process.connected) process.disconnect();
+  if (process.connected) process.disconnect?.();
   setTimeout(() => process.exit(0), farewellMs).unref();
 }

@@ -18,10 +18,8 @@ interface Index {
 }
 
 export function packedFiles(): PackedFiles {
-  const { id, places } = JSON.parse(
-    Buffer.from(getRawAsset("index") as ArrayBuffer).toString(),
-  ) as Index;
-  const contents = getRawAsset("contents") as ArrayBuffer;
+  const { id, places } = JSON.parse(Buffer.from(getRawAsset("index")).toString()) as Index;
+  const contents = getRawAsset("contents");
   const read = (path: string): Buffer => {
     const place = places[path];
     assert(place !== undefined, "the executable contains the file");

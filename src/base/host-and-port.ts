@@ -10,7 +10,7 @@ export function hostAndPort(address: string): { readonly host: string; readonly 
 
 /**
  * The SNI name for a host. TLS allows no IP address there (RFC 6066 section 3), grpc-js sends
- * whatever it has, and Node.js 25 throws on it. The certificate is still checked against the host.
+ * whatever it has, and Node.js throws on it. The certificate is still checked against the host.
  */
 export function serverNameOf(host: string): string {
   return isIP(host) === 0 ? host : "holdfast.invalid";

@@ -12,9 +12,6 @@ const bundles = [
   "/etc/ssl/cert.pem",
 ];
 
-/** From Node.js 22.15 on. */
-const { getCACertificates } = tls as { getCACertificates?: (store: string) => string[] };
-
 /** Each certificate in PEM, by its content. */
 type Certificates = ReadonlyMap<string, string>;
 
@@ -32,7 +29,7 @@ function readSystemCas(): Certificates {
   return (certificates ??= findCertificates([
     ...tls.rootCertificates,
     // This also reads the macOS keychain.
-    ...(process.platform === "linux" ? [] : (getCACertificates?.("system") ?? [])),
+    ...(process.platform === "linux" ? [] : tls.getCACertificates("system")),
     file ? textIn(file) : (bundles.map(textIn).find(Boolean) ?? ""),
     ...folders.split(delimiter).flatMap(hashedFilesIn).map(textIn),
     textIn(NODE_EXTRA_CA_CERTS),
@@ -74,8 +71,7 @@ function trustsOwnRootsByDefault(): boolean {
   const { config, env, execArgv } = process;
   const settings = JSON.stringify([execArgv, env["NODE_OPTIONS"], config.target_defaults]);
   if (/use.(openssl|system).ca|NODE_OPENSSL_CERT_STORE/.test(settings)) return false;
-  if (getCACertificates === undefined) return true;
-  const defaults = getCACertificates("default");
+  const defaults = tls.getCACertificates("default");
   const roots = tls.rootCertificates;
   const extras = findCertificates(defaults.slice(roots.length));
   return (

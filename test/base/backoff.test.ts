@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { backoffMs } from "../../src/base/backoff.ts";
 
@@ -19,8 +19,8 @@ describe("backoffMs", () => {
     });
   }
 
-  it("stays between nothing and the most, whatever the draw", () => {
-    fc.assert(
+  it("stays between nothing and the most, whatever the draw", async () => {
+    await fc.assert(
       fc.property(
         fc.nat(),
         fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { after, before, describe, it } from "mocha";
 import { renderDotenv, renderOrdinaryDotenv } from "../../src/base/dotenv-export.ts";
 import { parseDotenv } from "../../src/base/dotenv.ts";
@@ -52,11 +52,11 @@ describe(".env files and their real readers", () => {
 
   for (const [name, dialect, open] of readers) {
     for (const named of [dialect, undefined]) {
-      it(`writes what ${name} reads back, or says so, ${named === undefined ? "without a" : "in its"} dialect`, function () {
+      it(`writes what ${name} reads back, or says so, ${named === undefined ? "without a" : "in its"} dialect`, async function () {
         const read = open(this);
-        const values = fc
-          .sample(text(["\r"]), { seed, numRuns: 1_000 })
-          .map((value, at) => [`K${at}`, value] as const);
+        const values = (await fc.sample(text(["\r"]), { seed, numRuns: 1_000 })).map(
+          (value, at) => [`K${at}`, value] as const,
+        );
         const further = name.includes("--env-file") ? "node" : dialect;
         const promised = values.filter((entry) =>
           unlessRejected(() => renderDotenv(new Map([entry]), named)).some(({ misread }) =>
@@ -76,13 +76,11 @@ describe(".env files and their real readers", () => {
     }
 
     if (name.includes("--env-file")) continue;
-    it(`reads a file as ${name} does, or rejects it`, function () {
+    it(`reads a file as ${name} does, or rejects it`, async function () {
       const read = open(this);
-      const accepted = fc
-        .sample(files, { seed, numRuns: 1_500 })
-        .flatMap((content) =>
-          unlessRejected(() => ({ content, ...parseDotenv(content, dialect) })),
-        );
+      const accepted = (await fc.sample(files, { seed, numRuns: 1_500 })).flatMap((content) =>
+        unlessRejected(() => ({ content, ...parseDotenv(content, dialect) })),
+      );
 
       const found = read(accepted.map(({ content }) => content));
 
@@ -102,9 +100,8 @@ describe(".env files and their real readers", () => {
     });
   }
 
-  it("writes what Next.js reads back, or says so", () => {
-    const promised = fc
-      .sample(text(), { seed, numRuns: 500 })
+  it("writes what Next.js reads back, or says so", async () => {
+    const promised = (await fc.sample(text(), { seed, numRuns: 500 }))
       .map((value, at) => [`K${at + 1}`, value] as const)
       .filter((entry) =>
         unlessRejected(() => renderOrdinaryDotenv(new Map([entry]))).some(
@@ -121,8 +118,8 @@ describe(".env files and their real readers", () => {
     assert.deepEqual(own(JSON.parse(found) as Variables), Object.fromEntries(promised));
   });
 
-  it("reads what bash writes", () => {
-    const values = fc.sample(text(["\r", "\x1b"]), { seed, numRuns: 300 });
+  it("reads what bash writes", async () => {
+    const values = await fc.sample(text(["\r", "\x1b"]), { seed, numRuns: 300 });
     const script =
       'n=0; for v; do printf "K$((n++))=%q\\n" "$v"; export "K$n=$v"; declare -p K$((n++)); done';
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { parseDotenv } from "../../src/base/dotenv.ts";
 import { decodeText, TextError } from "../../src/base/text-file.ts";
@@ -71,7 +71,7 @@ describe(".env files", () => {
     assert.throws(() => parseDotenv(text, "compose"), /expands to over/);
   });
 
-  it("writes only what the dialect reads back unchanged", () => {
+  it("writes only what the dialect reads back unchanged", async () => {
     const value = fc.string({ unit: fc.constantFrom(..."an \t\n\r'\"`\\#${}=é".split("")) });
     const dialect = fc.constantFrom(undefined, ...dialects);
     let written = 0;
@@ -87,7 +87,7 @@ describe(".env files", () => {
       written += 1;
       assert.deepEqual(parseDotenv(decodeText(Buffer.from(text)), target).variables, variables);
     });
-    fc.assert(property, { seed: 1, numRuns: 2_000 });
+    await fc.assert(property, { seed: 1, numRuns: 2_000 });
     assert.ok(written > 1_000, `${written} files were written`);
   });
 });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { compactJson, indentedJson, jsonFields, withField } from "../../src/base/json-object.ts";
 
@@ -23,7 +23,7 @@ describe("a JSON object as text", () => {
     for (const text of ["", "[]", '"{}"', "{", "null"]) assert.equal(jsonFields(text), undefined);
   });
 
-  it("agrees with JSON.parse", () => {
+  it("agrees with JSON.parse", async () => {
     const key = fc.string({ maxLength: 2 });
     const objects = fc.dictionary(key, fc.jsonValue());
     const property = fc.property(objects, key, fc.nat(2), (object, name, indent) => {
@@ -38,6 +38,6 @@ describe("a JSON object as text", () => {
       );
       assert.equal(compactJson(indentedJson(text)), JSON.stringify(object));
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 });

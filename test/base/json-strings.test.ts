@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { withStrings } from "../../src/base/json-object.ts";
 
@@ -13,10 +13,10 @@ describe("a JSON object with other members", () => {
     );
   });
 
-  it("is read as the object with those members", () => {
+  it("is read as the object with those members", async () => {
     const members = fc.dictionary(fc.constantFrom("a", "b", "c", "password"), fc.jsonValue());
     const object = fc.tuple(members, fc.jsonValue(), fc.string(), fc.constantFrom(0, 2));
-    fc.assert(
+    await fc.assert(
       fc.property(object, ([rest, old, next, indent]) => {
         const text = JSON.stringify({ ...rest, password: old }, undefined, indent);
 

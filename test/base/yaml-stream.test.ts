@@ -1,6 +1,6 @@
 // The YAML reader converts a document in parts. Where it cuts must make no difference.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { parse, stringify } from "yaml";
 import { TextError } from "../../src/base/text.ts";
@@ -36,11 +36,11 @@ function outcome(text: string, step: number): unknown {
 }
 
 describe("YAML in parts", () => {
-  it("gives what the package's own reader gives", () => {
+  it("gives what the package's own reader gives", async () => {
     const property = fc.property(documents, (text) => {
       assert.deepEqual(parseYaml(text).content, parse(text));
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 
   it("reads long collections of every kind", () => {
@@ -57,7 +57,7 @@ describe("YAML in parts", () => {
     }
   });
 
-  it("is accepted or rejected as it is in one piece, also with a mistake", () => {
+  it("is accepted or rejected as it is in one piece, also with a mistake", async () => {
     const mistake = fc.constantFrom(
       "",
       "",
@@ -83,6 +83,6 @@ describe("YAML in parts", () => {
         assert.deepEqual(outcome(text, 1), outcome(text, Infinity), text);
       },
     );
-    fc.assert(property, { seed: Number(process.env["SEED"] ?? 1), numRuns: 2_000 });
+    await fc.assert(property, { seed: Number(process.env["SEED"] ?? 1), numRuns: 2_000 });
   });
 });

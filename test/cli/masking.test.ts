@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { Masker, patternsFor } from "../../src/cli/run/masking.ts";
 import { sensitivityOf } from "../../src/contract/sensitive.ts";
@@ -19,7 +19,7 @@ describe("masking", () => {
     }
   });
 
-  it("hides exactly the bytes of all matches, however they overlap and are cut", () => {
+  it("hides exactly the bytes of all matches, however they overlap and are cut", async () => {
     const word = fc.string({ unit: fc.constantFrom("a", "b"), minLength: 1, maxLength: 5 });
     const property = fc.property(
       fc.array(word, { maxLength: 3 }),
@@ -37,7 +37,7 @@ describe("masking", () => {
       },
     );
 
-    fc.assert(property, { seed: 1, numRuns: 2_000 });
+    await fc.assert(property, { seed: 1, numRuns: 2_000 });
   });
 
   it("does not delay a prompt", () => {

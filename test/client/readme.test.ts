@@ -104,8 +104,8 @@ function examplesIn(page: string): readonly Example[] {
 /** Makes a program that Node runs beside each file, and says what is wrong with any. */
 function compile(programs: readonly string[]): { status: number | null; stdout: string } {
   const compilerOptions = {
-    target: "es2022",
-    lib: ["es2023", "esnext.disposable"],
+    target: "es2025",
+    lib: ["es2025", "esnext.disposable"],
     module: "nodenext",
     paths: { "holdfast/client": [`${client}.d.ts`] },
     typeRoots: [join(packageFolder(), "node_modules/@types")],

@@ -12,7 +12,6 @@ import { sendRequest } from "../../src/base/outbound-http.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
 import { hangMs } from "../support/waiting.ts";
-import { detached } from "../support/detached-keys.ts";
 
 export const clientSecretFile = join(packageFolder(), "test/console/sso-client-secret.txt");
 export const clientSecret = readFileSync(clientSecretFile, "utf8").trim();
@@ -38,7 +37,7 @@ export async function startIdentityProvider(
   const server = createServer(certificate).listen(0, "127.0.0.1");
   await once(server, "listening");
   const issuer = `https://localhost:${(server.address() as AddressInfo).port}`;
-  const { privateKey } = detached(generateKeyPairSync("rsa", { modulusLength: 2048 }));
+  const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
   const provider = new Provider(issuer, {
     clients: [
       {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { textOf, utf8 } from "../../src/base/bytes.ts";
 import { epochMs } from "../../src/base/ids.ts";
@@ -16,14 +16,14 @@ import { valuesOfMembers } from "./shape-values.ts";
 
 describe("codec", () => {
   for (const name of secretOperationNames) {
-    it(`gives every ${name} request and answer back as it was`, () => {
-      fc.assert(
+    it(`gives every ${name} request and answer back as it was`, async () => {
+      await fc.assert(
         fc.property(valuesOfMembers(operations[name].input), (request) => {
           assert.deepEqual(decodeRequest(name, encodeRequest(name, request)), request);
         }),
         { numRuns: 50, seed: 1 },
       );
-      fc.assert(
+      await fc.assert(
         fc.property(valuesOfMembers(operations[name].output), (response) => {
           assert.deepEqual(decodeResponse(name, encodeResponse(name, response)), response);
         }),
@@ -31,9 +31,9 @@ describe("codec", () => {
       );
     });
 
-    it(`estimates no ${name} answer shorter than it is`, () => {
+    it(`estimates no ${name} answer shorter than it is`, async () => {
       const { output } = operations[name];
-      fc.assert(
+      await fc.assert(
         fc.property(valuesOfMembers(output), (response) => {
           assert.ok(maxMembersBytes(response, output) >= encodeResponse(name, response).length);
         }),

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { utf8 } from "../../src/base/bytes.ts";
 import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { parseGuardedJson, requestJsonLimits } from "../../src/contract/guarded-json.ts";
 
 describe("parseGuardedJson", () => {
-  it("reads what JSON.parse reads", () => {
+  it("reads what JSON.parse reads", async () => {
     // The guard compares keys as they are meant, so one of its own is kept out of the property.
     const documents = fc.json().filter((text) => !text.includes("__proto__"));
 
-    fc.assert(
+    await fc.assert(
       fc.property(documents, (text) => {
         assert.deepEqual(parse(text), JSON.parse(text));
       }),
@@ -18,14 +18,14 @@ describe("parseGuardedJson", () => {
     );
   });
 
-  it("refuses, and never throws otherwise, on any text at all", () => {
+  it("refuses, and never throws otherwise, on any text at all", async () => {
     const fragments = fc.constantFrom(
       ...Array.from('{}[]:,"\\u0 \n1e-+.tfn'),
       ...["true", '"a"', '{"a":', "\uFEFF"],
     );
     const texts = fc.array(fragments, { maxLength: 30 }).map((parts) => parts.join(""));
 
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => {
         const expected = outcomeOf(() => JSON.parse(text) as unknown);
         const actual = outcomeOf(() => parse(text));

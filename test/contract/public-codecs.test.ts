@@ -1,7 +1,7 @@
 // Earlier releases and other Node.js clients use proto-loader, which has another protobufjs.
 import assert from "node:assert/strict";
 import type { ServiceDefinition } from "@grpc/proto-loader";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import protobuf from "protobufjs/light.js";
 import { fromWire } from "../../src/base/message-shape.ts";
@@ -46,7 +46,7 @@ function messagesOf(type: protobuf.Type): fc.Arbitrary<object> {
 
 describe("the public codecs", () => {
   for (const side of ["request", "response"] as const) {
-    it(`read and write every ${side} as proto-loader does`, () => {
+    it(`read and write every ${side} as proto-loader does`, async () => {
       for (const { service, method } of callNames.map((name) => operations[name])) {
         const ours = publicService(service)[method];
         const theirs = (publicPackage()[`holdfast.v1.${service}`] as ServiceDefinition)[method];
@@ -54,7 +54,10 @@ describe("the public codecs", () => {
         const name = ours[`${side}Name`];
         const [write, read] = [`${side}Serialize`, `${side}Deserialize`] as const;
         const meaning = (decoded: object) => fromWire(messageShapes, name, decoded);
-        for (const message of fc.sample(messagesOf(messageType(name)), { seed: 1, numRuns: 20 })) {
+        for (const message of await fc.sample(messagesOf(messageType(name)), {
+          seed: 1,
+          numRuns: 20,
+        })) {
           const expected = meaning(theirs[read](theirs[write](message)));
           assert.deepEqual(meaning(ours[read](theirs[write](message))), expected);
           assert.deepEqual(meaning(theirs[read](ours[write](message))), expected);

@@ -1,5 +1,5 @@
 // Arbitrary values of a shape, for properties that hold for every request and answer.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { epochMs } from "../../src/base/ids.ts";
 import type { Members, Shape } from "../../src/contract/shape.ts";
 

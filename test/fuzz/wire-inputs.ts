@@ -1,6 +1,6 @@
 // What a client would send over one connection, as bytes, and changed bytes of that kind: HTTP/1.1
 // with a signature, and HTTP/2 with a message of gRPC.
-import { Sha256 } from "@aws-crypto/sha256-js";
+import { Sha256 } from "@smithy/core/checksum";
 import { SignatureV4 } from "@smithy/signature-v4";
 import { join, mutateBytes, type Bytes } from "./byte-mutator.ts";
 import type { Chance } from "./chance.ts";

@@ -18,7 +18,7 @@ export interface Comparison {
 /** Throws an error that has the seed, the shortest sequence and both answers. */
 export async function compare(seed: number, comparison: Comparison): Promise<Played> {
   const { open, choices, calls: length } = comparison;
-  const calls = randomCalls(seed, length, choices);
+  const calls = await randomCalls(seed, length, choices);
   const playOnce = async (some: readonly Call[]): Promise<Played> => {
     await using service = await open();
     return await play(service, some);

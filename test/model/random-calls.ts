@@ -1,6 +1,6 @@
 // Sequences of calls from a seed: few names, tokens, labels and values, so that they meet again and
 // again, and a part of them wrong in every way the model knows.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Json } from "./model-requests.ts";
 
 /**
@@ -232,13 +232,17 @@ function randomCall(choices: CallChoices): fc.Arbitrary<Call> {
 }
 
 /** The same for the same seed. Leaders are killed at places spread over the sequence. */
-export function randomCalls(seed: number, length: number, choices: CallChoices): readonly Call[] {
+export async function randomCalls(
+  seed: number,
+  length: number,
+  choices: CallChoices,
+): Promise<readonly Call[]> {
   const shape = fc.array(randomCall(choices), {
     minLength: length,
     maxLength: length,
     size: "max",
   });
-  const [calls = []] = fc.sample(shape, { seed, numRuns: 1 });
+  const [calls = []] = await fc.sample(shape, { seed, numRuns: 1 });
   if (!choices.kills) return calls;
   const places = [0.2, 0.5, 0.8].map((part) => Math.floor(part * length));
   return calls.flatMap((call, at) => (places.includes(at) ? [["kill", {}] as Call, call] : [call]));

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import {
   callsOf,
@@ -262,8 +262,8 @@ describe("the checker of histories", () => {
     }
   });
 
-  it("accepts whatever a right region answers, by the index and by the search", () => {
-    fc.assert(
+  it("accepts whatever a right region answers, by the index and by the search", async () => {
+    await fc.assert(
       fc.property(fc.integer(), fc.integer({ min: 1, max: 60 }), (seed, count) => {
         const calls = rightHistory(drawFrom(seed), count);
 
@@ -274,10 +274,10 @@ describe("the checker of histories", () => {
     );
   });
 
-  it("says of small histories, right and wrong, what trying every order says", () => {
+  it("says of small histories, right and wrong, what trying every order says", async () => {
     let accepted = 0;
     let rejected = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), fc.integer({ min: 1, max: 6 }), (seed, count) => {
         const draw = drawFrom(seed);
         const calls = withSwappedOutcomes(rightHistory(draw, count), draw);

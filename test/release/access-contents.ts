@@ -4,7 +4,6 @@ import { generateKeyPairSync } from "node:crypto";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { policyText } from "../core/access/example-policy.ts";
 import { dueSecret, issuer, type Credentials } from "./observations.ts";
-import { detached } from "../support/detached-keys.ts";
 
 export interface Writer {
   readonly admin: HoldfastClient;
@@ -42,7 +41,7 @@ export async function writeAccessContents(writer: Writer): Promise<Credentials> 
   }
   await cli("access user disable former");
 
-  const { privateKey, publicKey } = detached(generateKeyPairSync("ec", { namedCurve: "P-256" }));
+  const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const keys = JSON.stringify({ keys: [publicKey.export({ format: "jwk" })] });
   await admin.putIdentityProvider({
     provider: "provider/jobs",

@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { SignJWT } from "jose";
 import { GitHubStandIn } from "../features/syncs/stand-ins/github.ts";
 import { serve, type Request } from "../features/syncs/stand-ins/stand-in.ts";
-import { detached } from "../support/detached-keys.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
 import { until } from "../support/waiting.ts";
 import type { Site } from "./level-16-contents.ts";
@@ -103,7 +102,7 @@ async function writeHistory(site: Site): Promise<void> {
 }
 
 async function writeTrust(site: Site, ageDays: number): Promise<string> {
-  const { publicKey, privateKey } = detached(generateKeyPairSync("ec", { namedCurve: "P-256" }));
+  const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   site.write("input", JSON.stringify({ keys: [publicKey.export({ format: "jwk" })] }));
   await site.holdfast(
     `access provider put ci --issuer ${issuer} --audience holdfast --keys input --for-owners`,

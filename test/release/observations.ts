@@ -2,7 +2,7 @@
 // that wrote the fixture recorded these observations; later releases must make the same ones.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { createPrivateKey, type JsonWebKey } from "node:crypto";
+import { createPrivateKey, type webcrypto } from "node:crypto";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { SignJWT } from "jose";
@@ -32,7 +32,7 @@ export interface Credentials {
   /** Of user/guest. */
   readonly accessKey: { readonly accessKeyId: string; readonly secretAccessKey: string };
   /** The private key of `issuer`. */
-  readonly issuerKey: JsonWebKey;
+  readonly issuerKey: webcrypto.JsonWebKey;
 }
 
 type Environment = Readonly<Record<string, string>>;

@@ -1,15 +1,6 @@
 // A release, built from this repository's history with the dependencies that it locked.
 import { execFileSync, spawnSync } from "node:child_process";
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
@@ -54,18 +45,7 @@ export async function releasedBuild(version: Version): Promise<ReleasedBuild> {
       cwd: packageFolder(),
     });
     execFileSync("tar", ["-xf", archive], { cwd: target });
-    // Its setup keeps these links if they have the versions that it locked, else it runs `npm ci`.
-    const packages = join(packageFolder(), "node_modules");
-    mkdirSync(join(target, "node_modules"));
-    for (const name of readdirSync(packages).filter((each) => each !== ".bin")) {
-      const [from, to] = [join(packages, name), join(target, "node_modules", name)];
-      // The bundler finds the .proto files of these only if their real paths are in the project.
-      if (name.includes("grpc")) cpSync(from, to, { recursive: true });
-      else symlinkSync(from, to);
-    }
-    forgetUninstalledTools(join(target, "package-lock.json"));
-    const PATH = [join(packages, ".bin"), process.env["PATH"]].join(delimiter);
-    const env = { ...process.env, PATH, npm_config_prefer_offline: "true" };
+    const env = { ...process.env, npm_config_prefer_offline: "true" };
     execFileSync(process.execPath, ["scripts/run.mjs", "setup"], {
       cwd: target,
       env,
@@ -85,18 +65,4 @@ export async function buildIn(folder: string): Promise<ReleasedBuild> {
     LocalFleet: (await load("cluster/local/local-fleet.js")).LocalFleet,
     HoldfastClient: (await load("src/client/client.js")).HoldfastClient,
   };
-}
-
-type Lock = Readonly<{ packages: Record<string, { version?: string; dev?: boolean }> }>;
-
-/** The release locked development tools that this checkout lacks or has updated since. */
-function forgetUninstalledTools(lockFile: string): void {
-  const read = (file: string): Lock => JSON.parse(readFileSync(file, "utf8")) as Lock;
-  const [lock, ours] = [read(lockFile), read(join(packageFolder(), "package-lock.json"))];
-  const kept = Object.entries(lock.packages).filter(
-    ([path, { dev, version }]) =>
-      dev !== true ||
-      (existsSync(join(packageFolder(), path)) && ours.packages[path]?.version === version),
-  );
-  writeFileSync(lockFile, JSON.stringify({ ...lock, packages: Object.fromEntries(kept) }));
 }

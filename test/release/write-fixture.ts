@@ -63,7 +63,6 @@ import {
   writeTeam,
 } from "./team-contents.ts";
 import { until } from "../support/waiting.ts";
-import { detached } from "../support/detached-keys.ts";
 
 const [target = ""] = process.argv.slice(2);
 const version = basename(target);
@@ -328,7 +327,7 @@ async function writeIdentities(): Promise<void> {
     policy({ Action: "sts:AssumeRole", Principal: { AWS: guestArn } }),
   );
   await cli("access policy attach read-app role/deployer");
-  const key = detached(generateKeyPairSync("ec", { namedCurve: "P-256" })).publicKey.export({
+  const key = generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey.export({
     format: "jwk",
   });
   const keys = inputFile({ keys: [{ ...key, kid: "one", alg: "ES256" }] });

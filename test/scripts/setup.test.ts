@@ -247,18 +247,20 @@ describe("run.mjs", () => {
     assert.match(stderr.toString(), /^Usage: npm run campaign -- NAME[^]* model, /);
   });
 
-  for (const version of ["18.20.4", "20.18.0", "21.7.3", "22.12.0", "23.11.0"]) {
-    it(`refuses Node.js ${version} with a sentence`, () => {
-      const pretend = `data:text/javascript,Object.defineProperty(process,"versions",{value:{node:"${version}"}})`;
+  const entrances = {
+    "a command of the checkout": [runScript, "setup"],
+    "the installed command": [join(packageFolder(), "dist/bundled/holdfast.cjs"), "--version"],
+  };
+  for (const [entrance, args] of Object.entries(entrances)) {
+    it(`refuses a Node.js that is too old with a sentence, in ${entrance}`, () => {
+      const pretend = `data:text/javascript,Object.defineProperty(process,"versions",{value:{node:"25.9.0"}})`;
 
-      const { status, stderr } = spawnSync(
-        process.execPath,
-        ["--import", pretend, runScript, "setup"],
-        { encoding: "utf8" },
-      );
+      const { status, stderr } = spawnSync(process.execPath, ["--import", pretend, ...args], {
+        encoding: "utf8",
+      });
 
       assert.equal(status, 1);
-      assert.match(stderr, new RegExp(`^Holdfast needs Node\\.js 20\\.19 .* is ${version}\\.\n$`));
+      assert.equal(stderr, "Holdfast needs Node.js 26 or later; this is 25.9.0.\n");
     });
   }
 });

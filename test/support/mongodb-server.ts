@@ -57,7 +57,7 @@ function serve(socket: Socket, users: Map<string, User>): void {
   let heard = Buffer.alloc(0);
   // A client that hangs up is no fault.
   socket.on("error", () => undefined);
-  socket.on("data", (bytes) => {
+  socket.on("data", (bytes: Buffer) => {
     heard = Buffer.concat([heard, bytes]);
     while (heard.length >= 16 && heard.length >= heard.readInt32LE(0)) {
       const message = heard.subarray(0, heard.readInt32LE(0));

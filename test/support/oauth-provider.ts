@@ -6,7 +6,6 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import Provider, { type ClientAuthMethod } from "oidc-provider";
 import { loopbackCertificate } from "./test-certificates.ts";
-import { detached } from "./detached-keys.ts";
 
 export interface OAuthProvider extends AsyncDisposable {
   /** The value of a secret with a new grant. */
@@ -29,7 +28,7 @@ export async function oauthProvider(): Promise<OAuthProvider> {
   const server = createServer(certificate).listen(0, "127.0.0.1");
   await once(server, "listening");
   const issuer = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const key = detached(generateKeyPairSync("rsa", { modulusLength: 2048 })).privateKey.export({
+  const key = generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({
     format: "jwk",
   });
   const provider = new Provider(issuer, {

@@ -9,7 +9,6 @@ import type { AddressInfo } from "node:net";
 import { SignJWT } from "jose";
 import { sendRequest } from "../../src/base/outbound-http.ts";
 import { hangMs } from "./waiting.ts";
-import { detached } from "./detached-keys.ts";
 
 export interface Account {
   readonly token: Readonly<Record<string, unknown>>;
@@ -24,7 +23,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 export const audience = "holdfast";
 
 export class ScriptedProvider implements AsyncDisposable {
-  readonly #keys = detached(generateKeyPairSync("rsa", { modulusLength: 2048 }));
+  readonly #keys = generateKeyPairSync("rsa", { modulusLength: 2048 });
   readonly #server = createServer((request, response) => {
     request.resume();
     void this.#respond(request.url ?? "", request.headers.authorization).then(([status, body]) => {

@@ -49,7 +49,7 @@ function secured(socket: Socket, certificate: TestCertificate): Duplex {
   socket.on("error", () => undefined);
   socket.once("data", () => {
     socket.write(packet(Buffer.concat([noEncryption.subarray(0, -1), Buffer.from([1])])));
-    socket.on("data", (bytes) => {
+    socket.on("data", (bytes: Buffer) => {
       isHandshaking &&= bytes[0] === 0x12;
       transport.push(isHandshaking ? bytes.subarray(8) : bytes);
     });

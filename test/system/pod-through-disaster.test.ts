@@ -20,7 +20,6 @@ import { loopbackCertificate } from "../support/test-certificates.ts";
 import { runbookCommands } from "./runbook-commands.ts";
 import { LoadBalancer } from "./load-balancer.ts";
 import { until } from "../support/waiting.ts";
-import { detached } from "../support/detached-keys.ts";
 
 const [lost, survivor] = ["us-east-1", "eu-west-1"] as const;
 type Region = typeof lost | typeof survivor;
@@ -150,7 +149,7 @@ describe("a boto3 program with only a service account token", function () {
   });
 
   before("a role that trusts the token, and may read only in the first region", async () => {
-    const { publicKey, privateKey } = detached(generateKeyPairSync("ec", { namedCurve: "P-256" }));
+    const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
     const issuer = `https://${issuerHost}`;
     const token = new SignJWT({ iss: issuer, aud: "holdfast", sub: subject });
     file(

@@ -188,7 +188,7 @@ describe("watching a region of three nodes", () => {
     });
     child.kill("SIGTERM");
 
-    const { Kind, Name } = JSON.parse((await first).value as string) as Record<string, string>;
+    const { Kind, Name } = JSON.parse(String((await first).value)) as Record<string, string>;
     assert.deepEqual([Kind, Name], ["described", secretId]);
   });
 });

@@ -1,22 +1,20 @@
-// Replaces this process with the program, which Node.js can do from 22.15 on.
+// Replaces this process with the program.
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { survivesExec, type Invocation } from "./inheritance.ts";
 import { attempt } from "../core/attempt.ts";
 import { keepOutputBlocking } from "./processes.ts";
 
-type Execve = (file: string, argv: readonly string[], environment: object) => never;
-
 /**
- * Node.js aborts if `execve` fails, and its core dump would contain the secrets. So it starts env,
- * which reports its own failures, and only with half of what Linux usually accepts.
+ * Some releases of Node.js abort if `execve` fails, and the core dump would contain the secrets.
+ * So this starts env, which reports its own failures, and only with half of what Linux usually
+ * accepts.
  */
 const env = "/usr/bin/env";
 const maxBytes = 1024 * 1024;
 
 /** Returns only if the program has to be started as a child process. */
 export function tryToExec({ argv, environment }: Invocation, descriptors: readonly number[]): void {
-  const { execve } = process as { execve?: Execve };
   const [program = ""] = argv;
 
   const isPossible =
@@ -26,11 +24,11 @@ export function tryToExec({ argv, environment }: Invocation, descriptors: readon
     !/=|^-/.test(program) &&
     isOnPath(program, environment["PATH"]) &&
     Buffer.byteLength(JSON.stringify([argv, environment])) + 8 * argv.length <= maxBytes;
-  if (execve === undefined || !isPossible) return;
+  if (process.execve === undefined || !isPossible) return;
   keepOutputBlocking();
   // Node.js ignores these. An ignored signal stays ignored after exec; a handled one is reset.
   for (const signal of ["SIGPIPE", "SIGXFSZ"]) process.on(signal, () => undefined);
-  execve(env, ["env", ...argv], environment);
+  process.execve(env, ["env", ...argv], environment);
 }
 
 function isOnPath(program: string, path = ""): boolean {

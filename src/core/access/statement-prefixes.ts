@@ -29,13 +29,11 @@ export function prefixesOf({ resources }: PolicyStatement): readonly string[] {
 /** Every secret that one of the patterns matches has a name with one of these prefixes. */
 export function listedPrefixes(patterns: readonly string[]): readonly string[] {
   const literal = (pattern: string): string => pattern.replace(/[*?$].*/s, "");
-  return (
-    patterns
-      .filter((pattern) => overlaps(literal(pattern), service))
-      .map((pattern) => literal(pattern.split(":secret:")[1] ?? ""))
-      // The ARN continues after the name, with a hyphen and six characters.
-      .map((start) => start.replace(/-[A-Za-z0-9]{0,6}$/, ""))
-  );
+  return patterns
+    .filter((pattern) => overlaps(literal(pattern), service))
+    .map((pattern) => literal(pattern.split(":secret:")[1] ?? ""))
+    // The ARN continues after the name, with a hyphen and six characters.
+    .map((start) => start.replace(/-[A-Za-z0-9]{0,6}$/, ""));
 }
 
 /** The policies allow the action only on secrets with these prefixes. */

@@ -17,7 +17,7 @@ export async function signedHeaders(
 ): Promise<Record<string, string>> {
   const [{ SignatureV4 }, { Sha256 }] = await Promise.all([
     import("@smithy/signature-v4"),
-    import("@aws-crypto/sha256-js"),
+    import("@smithy/core/checksum"),
   ]);
   const credentials = {
     accessKeyId,
@@ -31,7 +31,7 @@ export async function signedHeaders(
     hostname: url.hostname,
     path: url.pathname,
     query: Object.fromEntries(url.searchParams),
-    // With this header, the signer does not hash the body itself, in JavaScript.
+    // With this header, the signer does not hash the body again.
     headers: { ...headers, host: url.host, "x-amz-content-sha256": hash("sha256", body) },
   });
   return signed.headers;

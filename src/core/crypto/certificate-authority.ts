@@ -43,7 +43,7 @@ x509.cryptoProvider.set(webcrypto);
 export async function createAuthority(commonName: string): Promise<PemPair> {
   const keys = await subtle.generateKey(signing, true, ["sign", "verify"]);
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    name: `CN=${commonName.slice(0, maxCommonName)}`,
+    name: [{ CN: [commonName.slice(0, maxCommonName)] }],
     keys,
     signingAlgorithm: signing,
     serialNumber: freshSerial(),
@@ -113,8 +113,8 @@ async function sign(
   profile: CertificateProfile,
 ): Promise<string> {
   const leaf = await x509.X509CertificateGenerator.create({
-    subject: `CN=${profile.commonName}`,
-    issuer: certificate.subject,
+    subject: [{ CN: [profile.commonName] }],
+    issuer: certificate.subjectName,
     publicKey,
     signingKey: privateKey,
     signingAlgorithm: signing,

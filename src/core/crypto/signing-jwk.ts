@@ -1,5 +1,6 @@
 // Which keys of a JSON Web Key Set (RFC 7517) can verify a token's signature.
-import { createPublicKey, type JsonWebKey } from "node:crypto";
+import { createPublicKey } from "node:crypto";
+import type { JWK } from "jose";
 
 /** By curve or key type. Public keys only: a shared secret does not prove who signed. */
 const algorithms: ReadonlyMap<string | undefined, readonly string[]> = new Map([
@@ -15,7 +16,7 @@ export const jwtAlgorithms: readonly string[] = [...algorithms.values()].flat();
 /** A SPIFFE bundle marks the keys that sign tokens with `jwt-svid`. */
 const signingUses: readonly unknown[] = ["sig", "jwt-svid"];
 
-export function hasSecretKey(key: JsonWebKey | null): boolean {
+export function hasSecretKey(key: JWK | null): boolean {
   return (key?.d ?? key?.k ?? null) !== null;
 }
 
@@ -24,27 +25,31 @@ export function hasSecretKey(key: JsonWebKey | null): boolean {
  * null field counts as absent. The result has only the public key, `kid` and `alg`, because
  * WebCrypto fails on other fields, such as `key_ops` with `sign`.
  */
-export function signingKeysOf(keys: readonly (JsonWebKey | null)[]): JsonWebKey[] {
+export function signingKeysOf(keys: readonly (JWK | null)[]): JWK[] {
   return keys.filter(isForVerifying).flatMap((published) => {
     const key = strongPublicKey(published);
     if (key === undefined) return [];
     // Each key gets one algorithm: a curve implies it, and RS256 is the default of OpenID Connect.
-    const alg = published["alg"] ?? (key.kty === "RSA" ? "RS256" : undefined);
+    const alg = published.alg ?? (key.kty === "RSA" ? "RS256" : undefined);
     const fitting: readonly unknown[] | undefined = algorithms.get(key.crv ?? key.kty);
     const fits = fitting !== undefined && (alg === undefined || fitting.includes(alg));
-    return fits ? [{ ...key, kid: published["kid"], alg }] : [];
+    return fits ? [{ ...key, kid: published.kid, alg } as JWK] : [];
   });
 }
 
-function isForVerifying(key: JsonWebKey | null): key is JsonWebKey {
-  if (key === null || hasSecretKey(key) || !signingUses.includes(key["use"] ?? "sig")) return false;
-  const operations = key["key_ops"] ?? ["verify"];
+function isForVerifying(key: JWK | null): key is JWK {
+  if (key === null || hasSecretKey(key) || !signingUses.includes(key.use ?? "sig")) return false;
+  const operations = key.key_ops ?? ["verify"];
   return Array.isArray(operations) && operations.includes("verify");
 }
 
-function strongPublicKey(published: JsonWebKey): JsonWebKey | undefined {
+/** Node.js rejects a key for fields that do not concern its public part, such as `"d": null`. */
+const publicFields: ReadonlySet<string> = new Set(["kty", "crv", "x", "y", "n", "e"]);
+
+function strongPublicKey(published: JWK): JWK | undefined {
+  const fields = Object.entries(published).filter(([name]) => publicFields.has(name));
   try {
-    const key = createPublicKey({ key: published, format: "jwk" });
+    const key = createPublicKey({ key: Object.fromEntries(fields), format: "jwk" });
     const { modulusLength = Infinity } = key.asymmetricKeyDetails ?? {};
     return modulusLength >= 2_048 ? key.export({ format: "jwk" }) : undefined;
   } catch {

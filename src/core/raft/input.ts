@@ -47,8 +47,8 @@ export type Input =
       readonly to: NodeId;
       readonly term: Term;
       readonly outcome:
-        /** The follower durably holds every entry up to `index`. */
-        { readonly kind: "installed"; readonly index: LogIndex } | { readonly kind: "failed" };
+          /** The follower durably holds every entry up to `index`. */
+          { readonly kind: "installed"; readonly index: LogIndex } | { readonly kind: "failed" };
     }
   /**
    * A leader's snapshot has durably replaced this node's state and log. The driver reports this

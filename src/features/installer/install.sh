@@ -151,8 +151,7 @@ find_file() {
 
 has_supported_node() {
   case $(node --version 2>/dev/null) in
-    v20.19.* | v20.[2-9][0-9].* | v22.1[3-9].* | v22.[2-9][0-9].*) ;;
-    v2[4-9].* | v[3-9][0-9].*) ;;
+    v2[6-9].* | v[3-9][0-9].*) ;;
     *) return 1 ;;
   esac
 }
@@ -255,7 +254,7 @@ prepare_command() {
   fi
   find_file javascript || fail "$problem, and the server lacks the command as JavaScript."
   has_supported_node || fail "$problem, and this machine has no supported Node.js." \
-    "Install Node.js 20.19+, 22.13+ or 24+, or ask the server's operator for an executable."
+    "Install Node.js 26 or later, or ask the server's operator for an executable."
   prepare unpack_javascript ||
     fail "$problem, and the command does not run with Node.js as version $version ($printed)."
 }

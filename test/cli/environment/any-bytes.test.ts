@@ -4,7 +4,7 @@ import { isUtf8 } from "node:buffer";
 import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { after, before, describe, it } from "mocha";
 import { parse } from "yaml";
 import { requireProgram } from "../../support/private-server.ts";
@@ -16,7 +16,10 @@ import { Workspace } from "./workspace.ts";
 const seed = Number(process.env["SEED"] ?? 1);
 const pieces = ["z", "ls", " ", "\t", "\n", "\r", "=", ":", "~", "*", "!", "#", "$", "`", "\\"];
 const unit = fc.constantFrom(...pieces, "'", '"', "{a,b}", "é", "🔑", "\uFEFF", "\u2028", "\x1b");
-const generated = fc.sample(fc.string({ unit, minLength: 1, maxLength: 5 }), { seed, numRuns: 24 });
+const generated = await fc.sample(fc.string({ unit, minLength: 1, maxLength: 5 }), {
+  seed,
+  numRuns: 24,
+});
 const texts = ["=ls", "a:=ls", "a\r\nb", "\uFEFFz", "line\n", "007", "null", ...generated].map(
   (text) => Buffer.from(text),
 );

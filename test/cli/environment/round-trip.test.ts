@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { after, before, describe, it } from "mocha";
 import type { Dialect } from "../../../src/base/dotenv-dialects.ts";
 import { parseDotenv } from "../../../src/base/dotenv.ts";
@@ -45,9 +45,11 @@ function own(all: Variables = {}): Variables {
   return Object.fromEntries(Object.entries(all).filter(([name]) => /^k_/i.test(name)));
 }
 
+const sampledLines = await fc.sample(lines, { seed, numRuns: 400 });
+
 /** Those of some hundred lines that Holdfast reads as one more variable. */
 function linesFor(dialect: Dialect | "ordinary"): string[] {
-  return fc.sample(lines, { seed, numRuns: 400 }).flatMap(([stem, quote, value, tail], at) => {
+  return sampledLines.flatMap(([stem, quote, value, tail], at) => {
     const name = `${stem}_${at}`;
     const line = `${name}=${quote}${value.replace("NAME", name)}${quote}${tail}\n`;
     try {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { decodeText } from "../../../src/base/text-file.ts";
 import { parseFile, renderSecrets, type FileOptions } from "../../../src/cli/transfer/files.ts";
@@ -190,7 +190,7 @@ items:
   });
 
   for (const format of ["json", "yaml", "kubernetes"] as const) {
-    it(`reads an export as ${format} back unchanged`, () => {
+    it(`reads an export as ${format} back unchanged`, async () => {
       const value = fc.oneof(
         fc.string({ unit: "binary", minLength: 1 }),
         fc.uint8Array({ minLength: 1 }).map((bytes) => Buffer.from(bytes)),
@@ -210,7 +210,7 @@ items:
         );
         assert.deepEqual(parsed(text, { format }), { [key]: content });
       });
-      fc.assert(property, { seed: 1, numRuns: 100 });
+      await fc.assert(property, { seed: 1, numRuns: 100 });
     });
   }
 });

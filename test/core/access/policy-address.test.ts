@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { isIP } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { isInRange, parseAddressRange } from "../../../src/core/access/policy-address.ts";
 
 describe("an address in a policy", () => {
-  it("is read where Node reads it, and nowhere else", () => {
+  it("is read where Node reads it, and nowhere else", async () => {
     const texts = fc.oneof(
       fc.ipV4(),
       fc.ipV6(),
       fc.string({ unit: fc.constantFrom(...Array.from("0129af.:")) }),
     );
 
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => {
         const range = parseAddressRange(text);
         assert.equal(range?.family ?? 0, isIP(text), text);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import {
   readPolicyJson,
@@ -88,12 +88,12 @@ describe("the JSON of a policy", () => {
     assert.ok(readPolicyJson(`[${"[],".repeat(100)}{}]`).ok);
   });
 
-  it("is read wherever JSON.parse reads it, and nowhere else", () => {
+  it("is read wherever JSON.parse reads it, and nowhere else", async () => {
     const pieces = fc.constantFrom(
       ...["{", "}", "[", "]", ",", ":", '"a"', '"b"', "1", "-0.5", "true", "null", " "],
     );
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(pieces, { maxLength: 9 }), (written) => {
         const text = written.join("");
         const reading = readPolicyJson(text);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { dateText, parseDate, parseNumber } from "../../../src/core/access/policy-number.ts";
 
@@ -51,8 +51,8 @@ describe("a date in a policy", () => {
     });
   }
 
-  it("is read and written as the calendar has it", () => {
-    fc.assert(
+  it("is read and written as the calendar has it", async () => {
+    await fc.assert(
       fc.property(instants, (seconds) => {
         const iso = new Date(seconds * 1000).toISOString();
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { parseResourcePolicy } from "../../../src/core/access/policy-parse.ts";
 import { describeProblem, type PolicyProblem } from "../../../src/core/access/policy-problems.ts";
@@ -201,7 +201,7 @@ describe("a resource policy", () => {
     assert.match(problemsOf(ofLength(20_481))[0]?.reason ?? "", /longer than 20480/);
   });
 
-  it("comes to a policy or to problems, whatever the text", () => {
+  it("comes to a policy or to problems, whatever the text", async () => {
     const texts = fc.oneof(
       fc.string({ unit: "binary" }),
       fc.json({ maxDepth: 12 }),
@@ -211,7 +211,7 @@ describe("a resource policy", () => {
         .map((members) => policyText(statement(members))),
     );
 
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => {
         const parsing = parseResourcePolicy(text);
         assert.equal(parsing.ok ? 0 : Math.min(1, parsing.problems.length), parsing.ok ? 0 : 1);

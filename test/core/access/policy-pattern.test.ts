@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import {
   hasWildcard,
@@ -44,11 +44,11 @@ describe("a pattern of a policy", () => {
     });
   }
 
-  it("covers what the same pattern as a regular expression does", () => {
+  it("covers what the same pattern as a regular expression does", async () => {
     const letters = fc.string({ unit: fc.constantFrom("a", "b", "*", "?"), maxLength: 12 });
     const words = fc.string({ unit: fc.constantFrom("a", "b"), maxLength: 12 });
 
-    fc.assert(
+    await fc.assert(
       fc.property(letters, words, (pattern, text) => {
         const source = pattern.replaceAll("*", "[ab]*").replaceAll("?", "[ab]");
         assert.equal(matchesPattern(pattern, text), new RegExp(`^${source}$`).test(text));

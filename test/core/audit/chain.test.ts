@@ -1,6 +1,6 @@
 // The lines of a trail, against the plain way to write them.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { ChainedLines, emptyChain } from "../../../src/core/audit/chain.ts";
 import { textOf } from "../../../src/base/bytes.ts";
@@ -11,8 +11,8 @@ const text = fc
   .map(([part, times]) => part.repeat(times));
 
 describe("chained lines", () => {
-  it("are the same bytes whatever the events hold, and however long they are", () => {
-    fc.assert(
+  it("are the same bytes whatever the events hold, and however long they are", async () => {
+    await fc.assert(
       fc.property(fc.array(text), fc.nat(4_000), (userAgents, expectedBytes) => {
         let head = emptyChain("n1/a");
         const lines = new ChainedLines(head, expectedBytes);

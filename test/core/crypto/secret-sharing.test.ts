@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { combine, split } from "shamir-secret-sharing";
 import { systemEntropy } from "../../../src/base/entropy.ts";
@@ -38,14 +38,14 @@ const splits = fc
     secret: fc.uint8Array({ minLength: 1, maxLength: 40 }),
     count: fc.integer({ min: 2, max: 20 }),
     threshold: fc.integer({ min: 2, max: 20 }),
-    order: fc.infiniteStream(fc.nat()),
+    order: fc.iterator(fc.nat(), { minLength: Infinity }),
   })
   .filter(({ count, threshold }) => threshold <= count);
 
 describe("a secret that was split", () => {
   it("is joined from enough points in any order, and by another program too", async () => {
     await fc.assert(
-      fc.asyncProperty(splits, async ({ secret, count, threshold, order }) => {
+      fc.property(splits, async ({ secret, count, threshold, order }) => {
         const points = splitSecret(secret, { count, threshold }, systemEntropy);
         const some = inAnyOrder(points, order).slice(0, threshold);
 
@@ -60,7 +60,7 @@ describe("a secret that was split", () => {
 
   it("is joined when another program has split it", async () => {
     await fc.assert(
-      fc.asyncProperty(splits, async ({ secret, count, threshold, order }) => {
+      fc.property(splits, async ({ secret, count, threshold, order }) => {
         const theirs = await split(secret, count, threshold);
         const points = theirs.map((share) => ({ x: share.at(-1) ?? 0, y: share.slice(0, -1) }));
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { applyCommand } from "../../../src/core/machine/apply.ts";
 import type { CommandOutcome, Envelope } from "../../../src/core/machine/command.ts";
@@ -116,10 +116,10 @@ function checkStep(before: StateContents, after: StateContents, outcome: Command
 }
 
 describe("applyCommand, over any history", () => {
-  it("keeps every invariant and never throws", () => {
+  it("keeps every invariant and never throws", async () => {
     const met = new Map<string, number>();
 
-    fc.assert(
+    await fc.assert(
       fc.property(histories, (history) => {
         const state = new MemoryState();
         for (const envelope of history) {
@@ -159,8 +159,8 @@ describe("applyCommand, over any history", () => {
     }
   });
 
-  it("leaves the state alone until its rows are written", () => {
-    fc.assert(
+  it("leaves the state alone until its rows are written", async () => {
+    await fc.assert(
       fc.property(histories, anyEnvelope, (history, envelope) => {
         const state = new MemoryState();
         for (const earlier of history) applyTo(state, earlier);
@@ -174,8 +174,8 @@ describe("applyCommand, over any history", () => {
     );
   });
 
-  it("gives every node the same state and the same outcomes, without a clock or chance", () => {
-    const sampled = fc.sample(histories, { seed: 39_2, numRuns: 60 });
+  it("gives every node the same state and the same outcomes, without a clock or chance", async () => {
+    const sampled = await fc.sample(histories, { seed: 39_2, numRuns: 60 });
 
     for (const history of sampled) {
       const [one, other] = [new MemoryState(), new MemoryState()];

@@ -1,5 +1,5 @@
 // Any command at all, sensible or not, over few enough names that they meet each other.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { storedSecretArn } from "../../../src/base/arn.ts";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { epochMs, nodeId } from "../../../src/base/ids.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { storedSecretArn } from "../../../src/base/arn.ts";
 import { epochMs } from "../../../src/base/ids.ts";
@@ -75,7 +75,7 @@ describe("history that is derived from versions", () => {
     }
   });
 
-  it("equals stored history after any commands, also without an author or by a slow clock", () => {
+  it("equals stored history after any commands, also without an author or by a slow clock", async () => {
     const stamp = fc.oneof(
       { arbitrary: fc.constant({ author: "app" }), weight: 6 },
       fc.constantFrom({ author: "ci" }, {}, { author: "app", clockAt: epochMs(1) }),
@@ -84,7 +84,7 @@ describe("history that is derived from versions", () => {
       ({ command, at }) => at < 2 ** 40 && !/member|join/.test(command.kind),
     );
     const steps = fc.array(fc.tuple(stamp, fc.option(other, { freq: 2 })), { minLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (all) => {
         const regions = new Regions();
         for (const [fields, envelope] of all) {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { utf8 } from "../../../src/base/bytes.ts";
 import { epochMs, nodeId, type NodeId } from "../../../src/base/ids.ts";
@@ -358,14 +358,14 @@ describe("the commands on a region's members", () => {
     assert.deepEqual(leaveJointChanges(state), []);
   });
 
-  it("keep every rule over any history of commands and ends of changes", () => {
+  it("keep every rule over any history of commands and ends of changes", async () => {
     const step = fc.oneof(
       { arbitrary: anyMembershipEnvelope, weight: 5 },
       { arbitrary: fc.constant("leave" as const), weight: 1 },
     );
     const met = new Map<string, number>();
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 50, size: "max" }), (history) => {
         const state = new MemoryState(votersOnly([n1]));
         for (const taken of history) {

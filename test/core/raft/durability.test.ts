@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { logIndex } from "../../../src/base/ids.ts";
 import {
@@ -52,7 +52,7 @@ describe("durability", () => {
     assert.equal(madeDurable(durableUpTo(logIndex(4)), 7).index, 4);
   });
 
-  it("equals the common prefix of the log and a disk that lags behind it", () => {
+  it("equals the common prefix of the log and a disk that lags behind it", async () => {
     const steps = fc.array(
       fc.oneof(
         fc.record({ back: fc.nat(4), count: fc.integer({ min: 1, max: 4 }) }),
@@ -86,6 +86,6 @@ describe("durability", () => {
       }
     };
 
-    fc.assert(fc.property(steps, check), { seed: 1, numRuns: 500 });
+    await fc.assert(fc.property(steps, check), { seed: 1, numRuns: 500 });
   });
 });

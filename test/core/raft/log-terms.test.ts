@@ -1,6 +1,6 @@
 // The log as runs of terms, against the same log as a plain array.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { logIndex, term } from "../../../src/base/ids.ts";
 import {
@@ -25,7 +25,7 @@ const ascending = fc
   .map((steps) => steps.reduce<number[]>((all, each) => [...all, (all.at(-1) ?? 1) + each], []));
 
 describe("log terms", () => {
-  it("are known of every entry, and of nothing else", () => {
+  it("are known of every entry, and of nothing else", async () => {
     const check = (terms: readonly number[]): void => {
       const log = logOf(...terms);
 
@@ -40,10 +40,10 @@ describe("log terms", () => {
       assert.ok(log.runs.length <= new Set(terms).size, "one run a term");
     };
 
-    fc.assert(fc.property(ascending, check), runs);
+    await fc.assert(fc.property(ascending, check), runs);
   });
 
-  it("are the same however the log was put together", () => {
+  it("are the same however the log was put together", async () => {
     const check = (terms: readonly number[], cut: number, count: number): void => {
       const from = Math.min(cut + 1, terms.length + 1);
       const kept = terms.slice(0, from - 1);
@@ -58,10 +58,10 @@ describe("log terms", () => {
       assert.deepEqual(log, logOf(...kept, ...added));
     };
 
-    fc.assert(fc.property(ascending, fc.nat(20), fc.nat(3), check), runs);
+    await fc.assert(fc.property(ascending, fc.nat(20), fc.nat(3), check), runs);
   });
 
-  it("find the last position up to an index and a term, as a search would", () => {
+  it("find the last position up to an index and a term, as a search would", async () => {
     const check = (terms: readonly number[], index: number, atMost: number): void => {
       let found = Math.min(index, terms.length);
       while (found > 0 && (terms[found - 1] ?? 0) > atMost) found -= 1;
@@ -71,7 +71,7 @@ describe("log terms", () => {
       assert.deepEqual(position, at(found, terms[found - 1] ?? 0));
     };
 
-    fc.assert(fc.property(ascending, fc.nat(25), fc.nat(45), check), runs);
+    await fc.assert(fc.property(ascending, fc.nat(25), fc.nat(45), check), runs);
   });
 
   it("of a log whose beginning is gone are known from there on", () => {
@@ -111,7 +111,7 @@ describe("log terms", () => {
 });
 
 describe("isAtLeastAsComplete", () => {
-  it("is an order: any two logs compare, and equals are equal", () => {
+  it("is an order: any two logs compare, and equals are equal", async () => {
     const position = fc.record({ index: fc.nat(5), term: fc.nat(5) });
     const check = (one: { index: number; term: number }, two: typeof one): void => {
       const [ours, theirs] = [at(one.index, one.term), at(two.index, two.term)];
@@ -123,6 +123,6 @@ describe("isAtLeastAsComplete", () => {
       if (one.term > two.term) assert.equal(back, false);
     };
 
-    fc.assert(fc.property(position, position, check), runs);
+    await fc.assert(fc.property(position, position, check), runs);
   });
 });

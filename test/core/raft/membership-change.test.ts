@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { nodeId, type NodeId } from "../../../src/base/ids.ts";
 import type { Configuration } from "../../../src/core/raft/configuration.ts";
@@ -149,8 +149,8 @@ describe("a change of membership, whatever it is", () => {
     ({ before, asked }) => before.voters.size > 0 && problemWith(before, asked) === undefined,
   );
 
-  it("keeps voters and learners apart, and leaves somebody who votes", () => {
-    fc.assert(
+  it("keeps voters and learners apart, and leaves somebody who votes", async () => {
+    await fc.assert(
       fc.property(sensible, ({ before, asked }) => {
         const { voters, learners } = enterChange(before, asked);
 
@@ -162,8 +162,8 @@ describe("a change of membership, whatever it is", () => {
     );
   });
 
-  it("has two majorities that matter share a node, before and after each of its steps", () => {
-    fc.assert(
+  it("has two majorities that matter share a node, before and after each of its steps", async () => {
+    await fc.assert(
       fc.property(sensible, ({ before, asked }) => {
         const entered = enterChange(before, asked);
         assert.equal(everyQuorumMeets(before, entered), true);

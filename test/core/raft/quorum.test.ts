@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { nodeId, type NodeId } from "../../../src/base/ids.ts";
 import {
@@ -107,7 +107,7 @@ describe("reachedByQuorum", () => {
     });
   }
 
-  it("is the largest number that a majority has reached", () => {
+  it("is the largest number that a majority has reached", async () => {
     const numbers = fc.array(fc.nat(20), { minLength: 1, maxLength: 7 });
     const check = (reached: readonly number[]): void => {
       const ids = reached.map((_, at) => nodeId(String(at)));
@@ -119,7 +119,7 @@ describe("reachedByQuorum", () => {
       assert.ok(having(answer + 1) * 2 <= reached.length);
     };
 
-    fc.assert(fc.property(numbers, check), { seed: 1, numRuns: 500 });
+    await fc.assert(fc.property(numbers, check), { seed: 1, numRuns: 500 });
   });
 });
 

@@ -1,6 +1,6 @@
 // A leader whose log no longer reaches back to what a follower lacks (thesis 5, paper section 7).
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { logIndex, term, type NodeId } from "../../../src/base/ids.ts";
 import { votersOnly } from "../../../src/core/raft/configuration.ts";
@@ -289,7 +289,7 @@ describe("step: a log whose beginning is dropped", () => {
 });
 
 describe("startAt", () => {
-  it("keeps of every entry after it the term, and of the last before it", () => {
+  it("keeps of every entry after it the term, and of the last before it", async () => {
     const ascending = fc
       .array(fc.nat(2), { minLength: 1, maxLength: 20 })
       .map((steps) =>
@@ -314,7 +314,10 @@ describe("startAt", () => {
       assert.equal(once.runs.length, new Set(terms.slice(second)).size);
     };
 
-    fc.assert(fc.property(ascending, fc.nat(100), fc.nat(100), check), { seed: 1, numRuns: 500 });
+    await fc.assert(fc.property(ascending, fc.nat(100), fc.nat(100), check), {
+      seed: 1,
+      numRuns: 500,
+    });
   });
 
   it("beyond the end leaves nothing but its position", () => {

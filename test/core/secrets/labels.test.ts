@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import type { Refusal } from "../../../src/contract/errors/errors.ts";
 import { labelsOn, moveLabels, type LabelEvent } from "../../../src/core/secrets/labels.ts";
@@ -286,8 +286,8 @@ describe("moveLabels, over any sequence of events", () => {
     assert.equal(result.labels.get("AWSPREVIOUS"), former);
   }
 
-  it("keeps every invariant", () => {
-    fc.assert(
+  it("keeps every invariant", async () => {
+    await fc.assert(
       fc.property(fc.array(someEvent, { maxLength: 25 }), (events) => {
         let secret: Labelled = secretIn("");
         for (const event of events) {

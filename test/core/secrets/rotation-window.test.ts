@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { epochMs, type EpochMs } from "../../../src/base/ids.ts";
 import { packageFolder } from "../../../src/base/package-folder.ts";
@@ -70,7 +70,7 @@ describe("the next rotation window", () => {
     assert.equal(windowAfterFailure(rules, epochMs(0)), undefined);
   });
 
-  it("is where a slow walk through the calendar finds it, whatever the schedule", () => {
+  it("is where a slow walk through the calendar finds it, whatever the schedule", async () => {
     const cronFields = fc.oneof(
       fc
         .tuple(
@@ -97,7 +97,7 @@ describe("the next rotation window", () => {
     const to2104 = Date.UTC(2104, 0);
     const moment = fc.integer({ min: from2024, max: to2104 }).map(epochMs);
     const elapsed = fc.oneof(fc.constant(0), fc.nat(3 * 86_400_000), fc.nat(400 * 86_400_000));
-    fc.assert(
+    await fc.assert(
       fc.property(schedule, moment, elapsed, (expression, changedAt, since) => {
         const origin = { changedAt, now: epochMs(changedAt + since) };
         const rules = rulesOf(expression);

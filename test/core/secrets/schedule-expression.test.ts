@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import {
   parseSchedule,
@@ -211,13 +211,13 @@ describe("a cron expression", () => {
     assert.deepEqual(cron("0 8 30,L 2 ? *").months, [2]);
   });
 
-  it("comes to a schedule within bounds or to a problem, whatever the text", () => {
+  it("comes to a schedule within bounds or to a problem, whatever the text", async () => {
     const texts = fc.string({
       unit: fc.constantFrom(...Array.from("0129?*/-,#L SUNAJ()")),
       maxLength: 30,
     });
 
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => {
         const reading = parseSchedule(`cron(0 ${text} *)`);
         if (!reading.ok) return;

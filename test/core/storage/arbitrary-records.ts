@@ -1,5 +1,5 @@
 // Any record that can be written down: every field at its extremes, absent where it may be.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { storedSecretArn } from "../../../src/base/arn.ts";
 import { epochMs, logIndex, nodeId, term } from "../../../src/base/ids.ts";
 import type { SealSource } from "../../../src/contract/seal-source.ts";

@@ -1,5 +1,5 @@
 import { strict as assert } from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { InvariantViolation } from "../../../src/base/assert.ts";
 import { hasSameBytes, utf8 } from "../../../src/base/bytes.ts";
@@ -108,7 +108,7 @@ describe("LogStore", () => {
       fc.constant({ kind: "reopen" as const }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
         await using folder = await folderInMemory();
         let store = await openStore(folder.path);
         let model: Entry[] = [];

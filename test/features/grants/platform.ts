@@ -7,13 +7,12 @@ import type { Principal } from "../../../src/core/access/principal.ts";
 import { Authenticator } from "../../../src/core/api/auth/authenticator.ts";
 import { administratorCredentials } from "../../../src/core/api/auth/credentials.ts";
 import type { ServiceDeps } from "../../../src/core/services/deps.ts";
-import { detached } from "../../support/detached-keys.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import { nodeCaller } from "../../../src/core/services/node-caller.ts";
 import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
 import { serviceHandlers } from "../../support/service-handlers.ts";
 
-const { publicKey, privateKey } = detached(generateKeyPairSync("ed25519"));
+const { publicKey, privateKey } = generateKeyPairSync("ed25519");
 const keys = JSON.stringify({ keys: [publicKey.export({ format: "jwk" })] });
 
 /** The request that makes a region trust the platform of this name. */

@@ -288,7 +288,7 @@ describe("the installer's script", () => {
 
     it("an executable of another version, with a Node.js that is too old", async () => {
       offer("second", "linux-x64", "0.0.1");
-      addTool("node", "echo v20.18.3");
+      addTool("node", "echo v25.9.0");
       await failsWith(/does not run here as version .* no supported Node\.js/);
     });
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { createSecureServer } from "node:http2";
+import { createSecureServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { Server, ServerCredentials, status, type sendUnaryData } from "@grpc/grpc-js";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -269,7 +269,7 @@ describe("a rotation function over gRPC", () => {
     const names: unknown[] = [];
     const server = createSecureServer({ cert, key }).listen(0, "127.0.0.1");
     server.on("secureConnection", (socket) => names.push(Reflect.get(socket, "servername")));
-    server.on("stream", (stream) => {
+    server.on("stream", (stream: ServerHttp2Stream) => {
       stream.respond({ "grpc-status": status.FAILED_PRECONDITION }, { endStream: true });
     });
     close = () => server.close();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { stringify } from "yaml";
 import { Scanner } from "../../../src/features/scan/shared/scanner.ts";
@@ -51,9 +51,9 @@ const values = fc
   .tuple(letters, fc.array(pieces, { minLength: 3, maxLength: 20 }), letters)
   .map(([first, middle, last]) => `${first}${middle.join("")}${last}`);
 
-function missed(chains: readonly (readonly string[])[], perChain: number): string[] {
+async function missed(chains: readonly (readonly string[])[], perChain: number): Promise<string[]> {
   const seed = Number(process.env["SEED"] ?? 1);
-  const drawn = fc.sample(values, { seed, numRuns: chains.length * perChain });
+  const drawn = await fc.sample(values, { seed, numRuns: chains.length * perChain });
   const chainOf = (at: number): readonly string[] => chains[at % chains.length] ?? [];
   let texts = drawn;
   for (const step of chainOf(0).keys()) {
@@ -75,9 +75,9 @@ function missed(chains: readonly (readonly string[])[], perChain: number): strin
 }
 
 describe("the scanner, given what tools write,", () => {
-  it("finds a value after any encoder", () => {
+  it("finds a value after any encoder", async () => {
     assert.deepEqual(
-      missed(
+      await missed(
         names.map((name) => [name]),
         40,
       ),
@@ -85,9 +85,9 @@ describe("the scanner, given what tools write,", () => {
     );
   });
 
-  it("finds a value after any two encoders", () => {
+  it("finds a value after any two encoders", async () => {
     assert.deepEqual(
-      missed(
+      await missed(
         names.flatMap((one) => names.map((other) => [one, other])),
         4,
       ),

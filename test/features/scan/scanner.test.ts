@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { nameOf } from "../../../src/features/scan/shared/load-values.ts";
 import { maxFindings, Scanner } from "../../../src/features/scan/shared/scanner.ts";
@@ -74,7 +74,7 @@ describe("the scanner", () => {
     }
   });
 
-  it("finds base64 at any alignment, and not a value whose first or last bit differs", () => {
+  it("finds base64 at any alignment, and not a value whose first or last bit differs", async () => {
     const around = fc.uint8Array({ maxLength: 5 });
     const alphabet = fc.constantFrom("base64", "base64url");
     const property = fc.property(
@@ -90,10 +90,10 @@ describe("the scanner", () => {
         assert.deepEqual(found(scanner, text), ["1 s0 L"]);
       },
     );
-    fc.assert(property, { seed: 1, numRuns: 200 });
+    await fc.assert(property, { seed: 1, numRuns: 200 });
   });
 
-  it("agrees with a naive search for values that overlap", () => {
+  it("agrees with a naive search for values that overlap", async () => {
     const word = fc.string({
       unit: fc.constantFrom("!", "!", "!", "#"),
       minLength: 12,
@@ -104,7 +104,7 @@ describe("the scanner", () => {
       const expected = values.flatMap((value, at) => (text.includes(value) ? [`1 s${at} L`] : []));
       assert.deepEqual(found(scannerOf(...values), text).sort(), expected.sort());
     });
-    fc.assert(property, { seed: 1, numRuns: 100 });
+    await fc.assert(property, { seed: 1, numRuns: 100 });
   });
 
   it("finds the longest value once on each line of a long stream, and nothing across streams", () => {

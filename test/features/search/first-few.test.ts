@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { FirstFew } from "../../../src/features/search/search-secrets.ts";
 
 const ascending = (one: number, other: number): number => one - other;
 
 describe("FirstFew", () => {
-  it("keeps what sorting everything would put first, and never more than that", () => {
-    fc.assert(
+  it("keeps what sorting everything would put first, and never more than that", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer()), fc.integer({ min: 1, max: 8 }), (numbers, most) => {
         const first = new FirstFew(most, ascending);
         for (const number of numbers) {

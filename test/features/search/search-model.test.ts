@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { epochMs } from "../../../src/base/ids.ts";
 import { MemoryState } from "../../support/memory-state.ts";
@@ -197,7 +197,7 @@ async function pagesOf(
 describe("a listing, page by page", () => {
   it("holds what a plain filter and a sort of everything give, whichever way it is found", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(looks, { maxLength: 30 }),
         search,
         fc.record({ limit: pageSize, limits, completeness }),
@@ -216,7 +216,7 @@ describe("a listing, page by page", () => {
   for (const moment of ["between", "meanwhile"] as const) {
     it(`holds once whatever is there all along when others change (${moment})`, async () => {
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(looks, { minLength: 5, maxLength: 30 }),
           search,
           fc.record({ limit: pageSize, limits, completeness }),

@@ -263,9 +263,9 @@ class Play {
       if (rows.length === 0 && !after.what.endsWith("(rejected)")) this.#count("change left out");
       if (before.sources === undefined || after.sources === undefined || !isRecorded) continue;
       for (const { secret = "" } of rows.flatMap(({ items }) => items)) {
-        const isUsed = before.sources.has(secret) || after.sources.has(secret);
+        const isUsed: boolean = before.sources.has(secret) || after.sources.has(secret);
         // Nobody can tell any more to what a purged value referred.
-        const mayBeUsed = secret.includes("/keys/") && before.at < completeSince;
+        const mayBeUsed: boolean = secret.includes("/keys/") && before.at < completeSince;
         assert.ok(
           isUsed || mayBeUsed || secret.startsWith(this.#prod),
           `Step ${position} has a row for ${secret}.`,

@@ -80,7 +80,7 @@ describe("LiveCertificates", () => {
       nodeId: "n1",
     });
     const { privateKey } = generateKeyPairSync("ed25519");
-    const ofOtherType = String(privateKey.export({ type: "pkcs8", format: "pem" }));
+    const ofOtherType = privateKey.export({ type: "pkcs8", format: "pem" });
     const broken: readonly (readonly [CertificateTexts, RegExp])[] = [
       [{ ca, cert: "no certificate", key: first.key }, /there is no certificate in the file/],
       [{ ca, cert: second.cert, key: first.key }, /key values mismatch/],

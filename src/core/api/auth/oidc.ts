@@ -1,7 +1,7 @@
 // Verifies the OpenID Connect tokens that other platforms issue to their workloads, and caches the
 // result while the token is valid. A token cannot choose how it is verified: its algorithm must fit
 // the key's type, and any keys or URLs in its header are ignored.
-import { createHash, type JsonWebKey } from "node:crypto";
+import { createHash } from "node:crypto";
 import {
   decodeJwt,
   errors,
@@ -11,6 +11,7 @@ import {
   type JWTVerifyGetKey,
   type JWTVerifyOptions,
   type JWTVerifyResult,
+  type JWK,
 } from "jose";
 import { sessionClaims } from "../../access/web-identity.ts";
 import type { Clock } from "../../../base/clock.ts";
@@ -301,7 +302,7 @@ export class ProviderKeys {
       const ca = authorities === "" ? undefined : authorities;
       const text =
         keys ?? (await (keysUrl === undefined ? discoverKeys(provider) : fetchKeys(keysUrl, ca)));
-      const published = JSON.parse(text) as { readonly keys: readonly JsonWebKey[] };
+      const published = JSON.parse(text) as { readonly keys: readonly JWK[] };
       return createLocalJWKSet({ keys: signingKeysOf(published.keys) });
     } catch (error) {
       onError(name, error);

@@ -1,6 +1,6 @@
 // Validates the configuration of an identity provider.
 import { audiencesOf } from "../authorization/outside-identity.ts";
-import type { JsonWebKey } from "node:crypto";
+import type { JWK } from "jose";
 import { certificatesIn } from "../../crypto/certificate-text.ts";
 import { hasSecretKey, signingKeysOf } from "../../crypto/signing-jwk.ts";
 import type { IdentityProvider } from "../../../generated/record-types.ts";
@@ -188,7 +188,7 @@ export function isFetchableUrl(text: string, { plainOnLoopback }: FunctionRules)
 
 function isKeySet(text: string): boolean {
   try {
-    const { keys } = JSON.parse(text) as { readonly keys: readonly JsonWebKey[] };
+    const { keys } = JSON.parse(text) as { readonly keys: readonly JWK[] };
     return signingKeysOf(keys).length > 0 && !keys.some(hasSecretKey);
   } catch {
     // Malformed JSON and malformed keys are both invalid.

@@ -38,7 +38,7 @@ export async function openSqlServer(login: Login, signal: AbortSignal): Promise<
       port: login.port,
       database: login.dbname ?? "master",
       encrypt: login.tls === "verified",
-      // The driver would send an IP address as the server name, which TLS forbids and Node.js 26
+      // The driver would send an IP address as the server name, which TLS forbids and Node.js
       // rejects. With another name it cannot verify the certificate, so `verifyTls` does.
       serverName: isIP(login.host) === 0 ? login.host : "ip-address.invalid",
       trustServerCertificate: true,

@@ -22,7 +22,6 @@ import { fetchKeys, ProviderKeys, TokenProofs } from "../../../../src/core/api/a
 import { signingKeysOf } from "../../../../src/core/crypto/signing-jwk.ts";
 import { SetClock } from "../../../support/set-clock.ts";
 import { loopbackCertificate, type TestCertificate } from "../../../support/test-certificates.ts";
-import { detached } from "../../../support/detached-keys.ts";
 
 /** A claim that is undefined is left out. */
 type Claims = Readonly<Record<string, unknown>>;
@@ -205,7 +204,7 @@ describe("TokenProofs", () => {
   });
 
   it("skips keys that it cannot use, and tries each for a token without kid", async () => {
-    const { publicKey: short } = detached(generateKeyPairSync("rsa", { modulusLength: 1_024 }));
+    const { publicKey: short } = generateKeyPairSync("rsa", { modulusLength: 1_024 });
     const others = [
       { ...short.export({ format: "jwk" }), kid: "short" },
       { ...(await exportJWK((await generateKeyPair("ES256")).publicKey)), kid: "next" },

@@ -1,8 +1,8 @@
-import { Sha256 } from "@aws-crypto/sha256-js";
+import { Sha256 } from "@smithy/core/checksum";
 import { SignatureV4 } from "@smithy/signature-v4";
 import { describe, it } from "mocha";
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { hex, utf8 } from "../../../../src/base/bytes.ts";
 import {
   canonicalRequest,
@@ -119,7 +119,7 @@ describe("sign", () => {
     });
 
     await fc.assert(
-      fc.asyncProperty(requests, async ({ headers, body, millis }) => {
+      fc.property(requests, async ({ headers, body, millis }) => {
         const signed = await signer.sign(
           {
             method: "POST",

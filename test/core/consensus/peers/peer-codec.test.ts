@@ -1,5 +1,5 @@
 import { strict as assert } from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { utf8 } from "../../../../src/base/bytes.ts";
 import { logIndex, term } from "../../../../src/base/ids.ts";
@@ -119,8 +119,8 @@ function overTheWire(message: Message): Message {
 
 describe("peer codec", () => {
   for (const [kind, any] of Object.entries(messages)) {
-    it(`carries every ${kind} as it was sent`, () => {
-      fc.assert(
+    it(`carries every ${kind} as it was sent`, async () => {
+      await fc.assert(
         fc.property(any, (message) => {
           assert.deepEqual(plain(overTheWire(message)), plain(message));
         }),

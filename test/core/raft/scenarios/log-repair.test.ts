@@ -1,7 +1,7 @@
 // How logs that differ become one: what a follower takes, where it says the logs may agree, and in
 // how few steps a leader finds that place (thesis 3.5).
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { logIndex } from "../../../../src/base/ids.ts";
 import { lastPosition, positionAt, type LogPosition } from "../../../../src/core/raft/log-terms.ts";
@@ -121,7 +121,7 @@ describe("scenario: a leader finds where the logs agree", () => {
     });
   }
 
-  it("exactly, with at most two probes more than either has terms since they parted", () => {
+  it("exactly, with at most two probes more than either has terms since they parted", async () => {
     const ascending = fc
       .array(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 12 })
       .map((terms) => terms.sort((one, other) => one - other));
@@ -139,7 +139,7 @@ describe("scenario: a leader finds where the logs agree", () => {
       assert.ok(probes.length <= 2 + Math.min(new Set(ours).size, new Set(theirs).size));
     };
 
-    fc.assert(fc.property(ascending, ascending, ascending, check), { seed: 7, numRuns: 400 });
+    await fc.assert(fc.property(ascending, ascending, ascending, check), { seed: 7, numRuns: 400 });
   });
 
   // The Raft paper's figure 7, with the leader of term 8.

@@ -1,6 +1,6 @@
 // Changes of the membership as arithmetic: the way does not matter, only where it leads.
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { nodeId, type NodeId } from "../../../../src/base/ids.ts";
 import { members, type Configuration } from "../../../../src/core/raft/configuration.ts";
@@ -53,7 +53,7 @@ function sorted({ voters, outgoingVoters, learners }: Configuration): readonly N
 }
 
 describe("scenario: a change of many, and many changes of one", () => {
-  it("lead to the same", () => {
+  it("lead to the same", async () => {
     const check = (each: readonly string[], wished: readonly string[]): void => {
       const before = configurationOf(each);
       const change = changeOf(each, wished);
@@ -68,10 +68,10 @@ describe("scenario: a change of many, and many changes of one", () => {
       assert.deepEqual(sorted(atOnce), sorted(stepwise));
     };
 
-    fc.assert(fc.property(standings, wishes, check), { seed: 13, numRuns: 800 });
+    await fc.assert(fc.property(standings, wishes, check), { seed: 13, numRuns: 800 });
   });
 
-  it("go through a joint membership exactly when somebody's vote is at stake", () => {
+  it("go through a joint membership exactly when somebody's vote is at stake", async () => {
     const check = (each: readonly string[], wished: readonly string[]): void => {
       const before = configurationOf(each);
       const change = changeOf(each, wished);
@@ -85,10 +85,10 @@ describe("scenario: a change of many, and many changes of one", () => {
       if (isAtStake) assert.deepEqual(entered.outgoingVoters, before.voters);
     };
 
-    fc.assert(fc.property(standings, wishes, check), { seed: 17, numRuns: 800 });
+    await fc.assert(fc.property(standings, wishes, check), { seed: 17, numRuns: 800 });
   });
 
-  it("lose nobody on the way: who is to stay is a member throughout, and who is to go until the end", () => {
+  it("lose nobody on the way: who is to stay is a member throughout, and who is to go until the end", async () => {
     const check = (each: readonly string[], wished: readonly string[]): void => {
       const before = configurationOf(each);
       const change = changeOf(each, wished);
@@ -106,10 +106,10 @@ describe("scenario: a change of many, and many changes of one", () => {
       }
     };
 
-    fc.assert(fc.property(standings, wishes, check), { seed: 19, numRuns: 800 });
+    await fc.assert(fc.property(standings, wishes, check), { seed: 19, numRuns: 800 });
   });
 
-  it("are refused, every one of them, while an earlier one is not complete", () => {
+  it("are refused, every one of them, while an earlier one is not complete", async () => {
     const check = (each: readonly string[], wished: readonly string[]): void => {
       const before = configurationOf(each);
       const change = changeOf(each, wished);
@@ -123,6 +123,6 @@ describe("scenario: a change of many, and many changes of one", () => {
       }
     };
 
-    fc.assert(fc.property(standings, wishes, check), { seed: 23, numRuns: 300 });
+    await fc.assert(fc.property(standings, wishes, check), { seed: 23, numRuns: 300 });
   });
 });

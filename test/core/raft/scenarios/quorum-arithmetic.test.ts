@@ -1,7 +1,7 @@
 // Majorities of one set of voters and of two, against an oracle that tries every subset (thesis
 // 4.3).
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { nodeId, type NodeId } from "../../../../src/base/ids.ts";
 import type { Configuration } from "../../../../src/core/raft/configuration.ts";
@@ -88,17 +88,17 @@ function votesOf(given: readonly ("granted" | "refused" | undefined)[]): Votes {
 }
 
 describe("scenario: majorities, against every subset", () => {
-  it("reach what the oracle says, alone and joint", () => {
+  it("reach what the oracle says, alone and joint", async () => {
     const check = (configuration: Configuration, reached: readonly number[]): void => {
       const of = (node: NodeId): number => reached[names.indexOf(node)] ?? 0;
 
       assert.equal(reachedByQuorum(configuration, of), reachedByOracle(configuration, of));
     };
 
-    fc.assert(fc.property(configurations, numbers, check), { seed: 3, numRuns: 600 });
+    await fc.assert(fc.property(configurations, numbers, check), { seed: 3, numRuns: 600 });
   });
 
-  it("count votes as the oracle does, alone and joint", () => {
+  it("count votes as the oracle does, alone and joint", async () => {
     const check = (
       configuration: Configuration,
       given: readonly ("granted" | "refused" | undefined)[],
@@ -108,7 +108,7 @@ describe("scenario: majorities, against every subset", () => {
       assert.equal(countVotes(configuration, votes), countByOracle(configuration, votes));
     };
 
-    fc.assert(fc.property(configurations, answers, check), { seed: 5, numRuns: 1500 });
+    await fc.assert(fc.property(configurations, answers, check), { seed: 5, numRuns: 1500 });
   });
 
   it("of the same configuration share a node, alone and joint", () => {
@@ -134,7 +134,7 @@ describe("scenario: majorities, against every subset", () => {
     }
   });
 
-  it("do not change when a set is joined with itself, nor when learners are many", () => {
+  it("do not change when a set is joined with itself, nor when learners are many", async () => {
     const check = (voters: ReadonlySet<NodeId>, reached: readonly number[]): void => {
       const of = (node: NodeId): number => reached[names.indexOf(node)] ?? 0;
       const alone = { voters, outgoingVoters: new Set<NodeId>(), learners: new Set<NodeId>() };
@@ -145,10 +145,10 @@ describe("scenario: majorities, against every subset", () => {
       assert.equal(reachedByQuorum({ ...alone, learners: new Set(names) }, of), expected);
     };
 
-    fc.assert(fc.property(someNames(1, 7), numbers, check), { seed: 9, numRuns: 300 });
+    await fc.assert(fc.property(someNames(1, 7), numbers, check), { seed: 9, numRuns: 300 });
   });
 
-  it("never take back what was reached when a node reaches more", () => {
+  it("never take back what was reached when a node reaches more", async () => {
     const check = (
       configuration: Configuration,
       reached: readonly number[],
@@ -160,7 +160,10 @@ describe("scenario: majorities, against every subset", () => {
       assert.ok(reachedByQuorum(configuration, after) >= reachedByQuorum(configuration, before));
     };
 
-    fc.assert(fc.property(configurations, numbers, numbers, check), { seed: 11, numRuns: 300 });
+    await fc.assert(fc.property(configurations, numbers, numbers, check), {
+      seed: 11,
+      numRuns: 300,
+    });
   });
 });
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { epochMs } from "../../../../src/base/ids.ts";
 import {
@@ -102,7 +102,7 @@ describe("indexChange", () => {
     assert.equal(added.length + dropped.length, 2);
   });
 
-  it("makes the entries of one record from those of any other", () => {
+  it("makes the entries of one record from those of any other", async () => {
     const text = fc.constantFrom("", "a", "b", "a b", "B a", "c");
     const record = fc
       .record({
@@ -115,7 +115,7 @@ describe("indexChange", () => {
       })
       .map((parts) => secretIn("", parts));
 
-    fc.assert(
+    await fc.assert(
       fc.property(record, record, (before, after) => {
         const { added, dropped } = indexChange(before, after);
         const entries = new Set(indexEntriesOf(before).map(named));
@@ -146,10 +146,10 @@ describe("indexTerm", () => {
     });
   }
 
-  it("keeps what begins with a text behind what begins with its term", () => {
+  it("keeps what begins with a text behind what begins with its term", async () => {
     const text = fc.string({ unit: fc.constantFrom("a", "😀", "\0", "é"), maxLength: 80 });
 
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (prefix, rest) => {
         assert.ok(indexTerm(prefix + rest).startsWith(indexTerm(prefix)));
       }),

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { textOf } from "../../../../src/base/bytes.ts";
 import {
@@ -47,7 +47,7 @@ describe("randomPassword", () => {
     assert.doesNotMatch(made, / /);
   });
 
-  it("holds exactly what was asked for, whatever was asked for", () => {
+  it("holds exactly what was asked for, whatever was asked for", async () => {
     const requests = fc.record({
       length: fc.integer({ min: 4, max: 64 }),
       excludeCharacters: fc.constantFrom("", "aB1!", "/@\"'\\"),
@@ -59,7 +59,7 @@ describe("randomPassword", () => {
       requireEachIncludedType: fc.constant(true),
     });
 
-    fc.assert(
+    await fc.assert(
       fc.property(requests, fc.nat(), (request, seed) => {
         const made = password(request, draws(seed));
 

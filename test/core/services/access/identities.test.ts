@@ -16,7 +16,6 @@ import {
   trustTokens,
 } from "./known-identity.ts";
 import { addUser } from "./known-user.ts";
-import { detached } from "../../../support/detached-keys.ts";
 
 const reads = { Effect: "Allow", Action: "secretsmanager:GetSecretValue", Resource: "*" };
 
@@ -156,8 +155,8 @@ describe("PutIdentityProvider", () => {
     const leaf = await (await peerAuthority()).issue([]);
     const jwks = (key: object): string => JSON.stringify({ keys: [key] });
     const secret = { kty: "oct", k: Buffer.alloc(32).toString("base64url") };
-    const own = detached(generateKeyPairSync("ed25519")).privateKey.export({ format: "jwk" });
-    const short = detached(generateKeyPairSync("rsa", { modulusLength: 1_024 })).publicKey;
+    const own = generateKeyPairSync("ed25519").privateKey.export({ format: "jwk" });
+    const short = generateKeyPairSync("rsa", { modulusLength: 1_024 }).publicKey;
     const good = { issuer, audience: "holdfast", keys: someKeys() };
     const { keys, ...keyless } = good;
     const refused: readonly Omit<DraftOf<"PutIdentityProvider">, "provider">[] = [

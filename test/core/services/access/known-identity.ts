@@ -7,14 +7,13 @@ import { principalFor } from "../../../../src/core/services/authorization/outsid
 import { loopbackCertificate } from "../../../support/test-certificates.ts";
 import type { ServiceNode } from "../service-node.ts";
 import { addUser, type UserChoices } from "./known-user.ts";
-import { detached } from "../../../support/detached-keys.ts";
 
 export const issuer = "https://tokens.example.com";
 export const hourMs = 3_600_000;
 
 /** A public key that signs nothing here. */
 export function someKeys(): string {
-  const { publicKey } = detached(generateKeyPairSync("ed25519"));
+  const { publicKey } = generateKeyPairSync("ed25519");
   return JSON.stringify({ keys: [{ ...publicKey.export({ format: "jwk" }), kid: "one" }] });
 }
 

@@ -1,7 +1,7 @@
 // A session never may what its role may not, whatever the policies are.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decide } from "../../../../src/core/access/decide.ts";
 import { sessionCaller } from "../../../../src/core/access/principal.ts";
 import { compilePolicy } from "../../../../src/core/access/compiled-policy.ts";
@@ -51,7 +51,7 @@ function attached(kind: PolicyKind, statements: readonly object[]) {
 }
 
 describe("a session and its role", () => {
-  it("agree whenever the session may, in 2,000 random questions", () => {
+  it("agree whenever the session may, in 2,000 random questions", async () => {
     const optional = <Value>(value: fc.Arbitrary<Value>) => fc.option(value, { nil: undefined });
     const allowed = { session: 0, role: 0 };
     const question = fc.record({
@@ -62,7 +62,7 @@ describe("a session and its role", () => {
       action: fc.constantFrom(...actions),
       secret: fc.constantFrom(...secrets),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(question, ({ own, boundary, session, resource, action, secret }) => {
         const policies = {
           identity: [attached("identity", own)],

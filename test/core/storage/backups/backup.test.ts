@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { packageFolder } from "../../../../src/base/package-folder.ts";
 import { concat, hex } from "../../../../src/base/bytes.ts";
@@ -135,14 +135,14 @@ describe("a backup file", () => {
       )
       .filter((other) => !isSame(other));
     await fc.assert(
-      fc.asyncProperty(altered, (other) => refuses(other)),
+      fc.property(altered, (other) => refuses(other)),
       { seed: 1, numRuns: 3_000 },
     );
   });
 
   it("is not what any bytes are", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
         await refuses(bytes);
         await refuses(concat([backupMagic, bytes]));
       }),

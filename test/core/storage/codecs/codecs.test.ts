@@ -1,5 +1,5 @@
 import { strict as assert } from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { logIndex, term } from "../../../../src/base/ids.ts";
 import { decodeMessage } from "../../../../src/core/consensus/peers/peer-codec.ts";
@@ -131,8 +131,8 @@ function spoilt(bytes: Uint8Array, chance: Chance): Uint8Array {
 
 describe("storage codecs", () => {
   for (const [name, { any, encode, decode }] of Object.entries(codecs)) {
-    it(`read ${name} as it was written`, () => {
-      fc.assert(
+    it(`read ${name} as it was written`, async () => {
+      await fc.assert(
         fc.property(any, (record) => {
           assert.deepEqual(plain(decode(encode(record))), plain(record));
         }),
@@ -140,9 +140,11 @@ describe("storage codecs", () => {
       );
     });
 
-    it(`read ${name} from 20,000 spoilt bytes, or say that it is malformed`, () => {
+    it(`read ${name} from 20,000 spoilt bytes, or say that it is malformed`, async () => {
       const chance = new Chance(seed).split(name);
-      const records = fc.sample(any, { seed, numRuns: 200 }).map((record) => encode(record));
+      const records = (await fc.sample(any, { seed, numRuns: 200 })).map((record) =>
+        encode(record),
+      );
       let refused = 0;
 
       for (let run = 0; run < 6_000; run += 1) {
@@ -193,8 +195,8 @@ describe("storage codecs", () => {
     }
   });
 
-  it("write equal bytes for equal records", () => {
-    fc.assert(
+  it("write equal bytes for equal records", async () => {
+    await fc.assert(
       fc.property(anySecret, (secret) => {
         assert.deepEqual(encodeSecret(decodeSecret(encodeSecret(secret))), encodeSecret(secret));
       }),
@@ -203,8 +205,10 @@ describe("storage codecs", () => {
   });
 });
 
+const sampledEnvelopes = await fc.sample(anyEnvelope, { seed, numRuns: 1 });
+
 describe("decodeEnvelope", () => {
-  const [envelope] = fc.sample(anyEnvelope, { seed, numRuns: 1 });
+  const [envelope] = sampledEnvelopes;
   assert.ok(envelope !== undefined);
   const bytes = encodeEnvelope(envelope);
 
@@ -225,8 +229,8 @@ describe("decodeEnvelope", () => {
 });
 
 describe("isChained", () => {
-  it("denies an entry of which anything was changed", () => {
-    fc.assert(
+  it("denies an entry of which anything was changed", async () => {
+    await fc.assert(
       fc.property(anyEntry, anyEntry, (entry, other) => {
         const stored = storeEntry(rootChain, entry);
         const isSame = JSON.stringify(plain(entry)) === JSON.stringify(plain(other));

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { byteText } from "../../../../src/base/bytes.ts";
 import {
@@ -11,9 +11,9 @@ import {
 } from "../../../../src/core/storage/codecs/keys.ts";
 
 describe("keys as text", () => {
-  it("are their bytes, and sort as LevelDB sorts those", () => {
+  it("are their bytes, and sort as LevelDB sorts those", async () => {
     const key = fc.uint8Array({ maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(key, key, (one, other) => {
         assert.deepEqual(keyBytes(keyText(other), one), Buffer.concat([one, other]));
         assert.equal(keyText(one) < keyText(other), Buffer.compare(one, other) < 0);
@@ -22,8 +22,8 @@ describe("keys as text", () => {
     );
   });
 
-  it("hold any safe number in eight bytes, the highest first", () => {
-    fc.assert(
+  it("hold any safe number in eight bytes, the highest first", async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), (number) => {
         assert.equal(Buffer.from(keyBytes(u64Text(number))).readBigUInt64BE(), BigInt(number));
         assert.equal(u64AtEnd(`o${u64Text(number)}`), number);
@@ -32,8 +32,8 @@ describe("keys as text", () => {
     );
   });
 
-  it("give back any text that is in them, and none for bytes that are not UTF-8", () => {
-    fc.assert(
+  it("give back any text that is in them, and none for bytes that are not UTF-8", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "binary" }), (text) => textInKey(byteText(text)) === text),
       { seed: 1 },
     );

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { storedSecretArn } from "../../../../src/base/arn.ts";
 import { epochMs } from "../../../../src/base/ids.ts";
@@ -57,8 +57,8 @@ function assertAlike(versions: Versions, map: ReadonlyMap<string, VersionRecord>
 }
 
 describe("packed versions", () => {
-  it("are what a map is after the same changes, and leave their forerunners alone", () => {
-    fc.assert(
+  it("are what a map is after the same changes, and leave their forerunners alone", async () => {
+    await fc.assert(
       fc.property(enough, fc.array(anyVersion), (first, changes) => {
         const map = new Map(first);
         const original = packed(map);
@@ -73,8 +73,8 @@ describe("packed versions", () => {
     );
   });
 
-  it("come out of a stored row, with all that stands before and behind them", () => {
-    fc.assert(
+  it("come out of a stored row, with all that stands before and behind them", async () => {
+    await fc.assert(
       fc.property(enough, (all) => {
         const versions = new Map(all);
         const found = decodeStoredSecret(encodeSecret(secretWith(versions)));
@@ -87,8 +87,8 @@ describe("packed versions", () => {
 });
 
 describe("addedVersions", () => {
-  it("finds the same IDs among packed versions as in a map", () => {
-    fc.assert(
+  it("finds the same IDs among packed versions as in a map", async () => {
+    await fc.assert(
       fc.property(enough, fc.array(anyVersion, { maxLength: 3 }), (versions, changes) => {
         const former = packed(new Map(versions));
         const changed = changes.reduce((all, [id, each]) => withVersion(all, id, each), former);

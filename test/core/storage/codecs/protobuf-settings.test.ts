@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { concat } from "../../../../src/base/bytes.ts";
 import { encodeAs, internal } from "../../../../src/core/storage/codecs/internal-codec.ts";
 
 describe("the codecs, with our settings", () => {
-  it("read every text as it was written, short or long", () => {
+  it("read every text as it was written, short or long", async () => {
     const texts = fc.tuple(fc.string({ size: "large" }), fc.string({ unit: "binary" }));
-    fc.assert(
+    await fc.assert(
       fc.property(texts, ([key, value]) => {
         const read = internal.Tag.decode(encodeAs(internal.Tag, { key, value }));
         assert.deepEqual([read.key, read.value], [key, value]);

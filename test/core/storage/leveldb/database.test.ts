@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { utf8 } from "../../../../src/base/bytes.ts";
 import {
@@ -137,7 +137,7 @@ describe("a view that is kept", () => {
     const change = fc.tuple(keys, fc.option(fc.constantFrom("1", "2", "3"), { nil: undefined }));
     const batches = fc.array(fc.array(change, { maxLength: 4 }), { maxLength: 6 });
     await fc.assert(
-      fc.asyncProperty(batches, batches, async (earlier, later) => {
+      fc.property(batches, batches, async (earlier, later) => {
         const rows = new Map<string, string>();
         const changesOf = (batch: readonly (readonly [string, string | undefined])[]): Change[] =>
           [...new Map(batch)].map(([key, value]) =>

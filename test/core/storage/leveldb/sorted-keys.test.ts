@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { SortedKeys } from "../../../../src/core/storage/leveldb/point-in-time-view.ts";
 
 describe("SortedKeys", () => {
-  it("give the keys of a range in order, however adding and looking take turns", () => {
+  it("give the keys of a range in order, however adding and looking take turns", async () => {
     const key = fc.string({ unit: fc.constantFrom("\0", "a", "b", "\xff"), maxLength: 5 });
     const turn = fc.record({ added: fc.array(key, { size: "medium" }), gte: key, lt: key });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(turn, { maxLength: 30 }), (turns) => {
         const keys = new SortedKeys();
         const all = new Set<string>();

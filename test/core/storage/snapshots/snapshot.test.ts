@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { epochMs, logIndex, term } from "../../../../src/base/ids.ts";
 import { applyCommand } from "../../../../src/core/machine/apply.ts";
@@ -68,8 +68,8 @@ describe("packRows", () => {
   const bytes = fc.uint8Array({ maxLength: 40 });
   const someRows = fc.array(fc.record({ key: bytes, payload: bytes }), { maxLength: 10 });
 
-  it("comes back from unpackRows as it was", () => {
-    fc.assert(
+  it("comes back from unpackRows as it was", async () => {
+    await fc.assert(
       fc.property(someRows, (rows) => {
         const back = unpackRows(packRows(rows));
         assert.deepEqual(
@@ -81,7 +81,7 @@ describe("packRows", () => {
     );
   });
 
-  it("leaves a chunk of which no bit can be changed, and none be missing", () => {
+  it("leaves a chunk of which no bit can be changed, and none be missing", async () => {
     const check = (rows: Parameters<typeof packRows>[0], place: number, bit: number): void => {
       const chunk = packRows(rows);
       const at = place % chunk.length;
@@ -91,16 +91,16 @@ describe("packRows", () => {
         assert.throws(() => unpackRows(chunk.subarray(0, at)), MalformedBytesError);
       }
     };
-    fc.assert(fc.property(someRows, fc.nat(), fc.nat(7), check), { seed: 1, numRuns: 300 });
+    await fc.assert(fc.property(someRows, fc.nat(), fc.nat(7), check), { seed: 1, numRuns: 300 });
   });
 
-  it("is not what any bytes are", () => {
+  it("is not what any bytes are", async () => {
     const check = (chunk: Uint8Array): void => {
       assert.throws(() => unpackRows(chunk), MalformedBytesError);
     };
     // Four zero bytes are the checksum of nothing.
     const garbage = fc.uint8Array({ maxLength: 60 }).filter((chunk) => chunk.some((b) => b !== 0));
-    fc.assert(fc.property(garbage, check), { seed: 1, numRuns: 500 });
+    await fc.assert(fc.property(garbage, check), { seed: 1, numRuns: 500 });
   });
 });
 

@@ -1,7 +1,7 @@
 import { strict as assert } from "node:assert";
 import { cpSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { logIndex } from "../../../../src/base/ids.ts";
 import { packageFolder } from "../../../../src/base/package-folder.ts";
@@ -195,7 +195,7 @@ describe("buildIndexStep", () => {
     );
     let builtWhileIncomplete = 0;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(anyEnvelope, { minLength: 5, maxLength: 20 }),
         fc.array(step, { minLength: 5, maxLength: 30, size: "max" }),
         async (former, steps) => {

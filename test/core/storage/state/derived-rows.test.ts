@@ -1,5 +1,5 @@
 import { strict as assert } from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { epochMs, logIndex } from "../../../../src/base/ids.ts";
 import { applyCommand } from "../../../../src/core/machine/apply.ts";
@@ -277,7 +277,7 @@ describe("derived rows", () => {
       limit: fc.integer({ min: 1, max: 5 }),
     });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(step, { maxLength: 40, size: "max" }),
         fc.array(range, { minLength: 3, maxLength: 3 }),
         fc.nat(20),

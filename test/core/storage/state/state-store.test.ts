@@ -1,5 +1,5 @@
 import { strict as assert } from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { InvariantViolation } from "../../../../src/base/assert.ts";
 import { logIndex, term } from "../../../../src/base/ids.ts";
@@ -221,7 +221,7 @@ describe("StateStore", () => {
       limit: fc.integer({ min: 1, max: 15 }),
     });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(step, { maxLength: 12 }),
         fc.array(range, { minLength: 3, maxLength: 6 }),
         async (steps, ranges) => {

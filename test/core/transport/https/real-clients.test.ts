@@ -14,7 +14,6 @@ import {
   type WholeNode,
 } from "../../../conformance/one-node-region.ts";
 import { requireProgram } from "../../../support/private-server.ts";
-import { detached } from "../../../support/detached-keys.ts";
 
 const run = promisify(execFile);
 
@@ -153,7 +152,7 @@ describe("clients that work against AWS", () => {
 
   it("registers a key set that also has keys which cannot verify a token", async () => {
     const [usable, unusable] = ["P-384", "secp256k1"].map((namedCurve) =>
-      detached(generateKeyPairSync("ec", { namedCurve })).publicKey.export({ format: "jwk" }),
+      generateKeyPairSync("ec", { namedCurve }).publicKey.export({ format: "jwk" }),
     );
     const put = (keys: readonly unknown[]): Promise<unknown> =>
       client.access("PutIdentityProvider", {

@@ -1,6 +1,6 @@
 // Requests as AWS's own signer makes them, in parts that a test can bend before they are sent.
 import { createHash } from "node:crypto";
-import { Sha256 } from "@aws-crypto/sha256-js";
+import { Sha256 } from "@smithy/core/checksum";
 import { SignatureV4 } from "@smithy/signature-v4";
 import { epochMs } from "../../../../src/base/ids.ts";
 import { administratorCredentials } from "../../../../src/core/api/auth/credentials.ts";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, it } from "mocha";
 import { editorLine } from "../../../../src/base/dotenv-export.ts";
 import { parseDotenv } from "../../../../src/base/dotenv.ts";
@@ -117,7 +117,7 @@ describe("the batch for changed variables", () => {
     const start = folder("p/", { db: '{"host":"h", "port":1}', "api-key": "k" });
     const edits = fc.array(fc.array(fc.tuple(name, fc.option(value, { nil: undefined }))));
     let made = 0;
-    const property = fc.asyncProperty(edits, async (rounds) => {
+    const property = fc.property(edits, async (rounds) => {
       let current = start;
       const model = new Map(Object.entries(valuesOf(start)));
       for (const round of rounds) {
@@ -259,14 +259,14 @@ describe("a .env file for an environment", () => {
     assert.equal(stored(`A='"'\nB={"a":"\${A}"}`)["B"], '{"a":"""}');
   });
 
-  it("holds any value in the editor", () => {
+  it("holds any value in the editor", async () => {
     const unit = fc.constantFrom(
       ..."a '\"\\#$\n\r{}`".split(""),
       "${A}",
       "\\n",
       "{{holdfast:./A}}",
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit }), (text) => {
         const { variables } = parseDotenv(`${editorLine("A", text)}B='1'\n`, "editor");
         assert.deepEqual(Object.fromEntries(variables), { A: text, B: "1" });

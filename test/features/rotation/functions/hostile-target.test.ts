@@ -20,7 +20,7 @@ async function target(meet: (socket: Socket) => void): Promise<Target> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket);
-    socket.on("data", (bytes) => heard.push(bytes));
+    socket.on("data", (bytes: Buffer) => heard.push(bytes));
     // A connection that we cut is what these tests are about.
     socket.on("error", () => undefined);
     meet(socket);
