@@ -1,15 +1,4 @@
-// Copies of an object with fields added or removed.
-
-/**
- * `{ ...record, ...members }`, for records retained in large numbers. In Node.js 20, each spread
- * with added properties gets its own hidden class, which costs memory and slows property access.
- */
-export function withMembers<Content extends object>(
-  record: Content,
-  members: Partial<NoInfer<Content>>,
-): Content {
-  return Object.assign({}, record, members);
-}
+// Copies an object without one field, and sorts objects by name.
 
 export function without<Content extends object, Name extends keyof Content>(
   record: Content,

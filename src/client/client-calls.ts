@@ -245,14 +245,7 @@ export class ClientCalls {
       }),
     );
     const ends = [this.#closing.signal, options.signal].filter((end) => end !== undefined);
-    // Node 20 garbage-collects an `AbortSignal.timeout` that has no listener of its own.
-    const hold = (): void => undefined;
-    options.signal?.addEventListener("abort", hold);
-    try {
-      yield* watchSecrets(nodes, { ...options, signal: AbortSignal.any(ends) }, this.#world);
-    } finally {
-      options.signal?.removeEventListener("abort", hold);
-    }
+    yield* watchSecrets(nodes, { ...options, signal: AbortSignal.any(ends) }, this.#world);
   }
 
   close(): void {

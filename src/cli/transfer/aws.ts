@@ -78,8 +78,6 @@ export class Aws implements Destination, Disposable {
     const bundle = process.env["AWS_CA_BUNDLE"] ?? "";
     const ca =
       bundle === "" ? undefined : readSetting("AWS_CA_BUNDLE", bundle, maxFileBytes.certificates);
-    // The notice is about future releases of the SDK; ours is bundled.
-    process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] = "true";
     this.#rate = rate;
     this.#requestHandler = {
       httpsAgent: new OutboundAgent({ keepAlive: true, ca }),

@@ -67,17 +67,11 @@ function keysIn(variable: CredentialSources["variable"]): AwsCredentials | undef
   return { accessKeyId, secretAccessKey, sessionToken: variable("AWS_SESSION_TOKEN") };
 }
 
-/** The SDK's notice about Node.js 20 concerns its future releases; ours is bundled. */
-export function silenceVersionNotice(): void {
-  process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] = "true";
-}
-
 function clientConfig({ region, ca }: CredentialSources): {
   region: string;
   maxAttempts: number;
   requestHandler: object;
 } {
-  silenceVersionNotice();
   const timeouts = {
     connectionTimeout: timeoutMs,
     requestTimeout: timeoutMs,

@@ -1,6 +1,5 @@
 // Copies of the core's records with some fields replaced. This is the core's hot path, so every
-// field is written out: in Node.js 20, each spread site gives its result a different hidden class,
-// and spreading such a result takes 30 times as long as a literal. Rare paths may use a spread.
+// field is written out: a literal is faster than a spread. Rare paths may use a spread.
 import type { Durability } from "./durability.ts";
 import type { Progress } from "./progress.ts";
 import type { Follower, Leader, RaftState, Reads } from "./state.ts";

@@ -2,7 +2,7 @@
 // document is a secret's whole state; every change makes a new one, and the later mark wins.
 import { regionOf, arnIn, type SecretArn } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
-import { withMembers, without } from "../../base/objects.ts";
+import { without } from "../../base/objects.ts";
 import type { SecretChange, SecretRecord } from "./secret.ts";
 import { withVersion } from "./versions.ts";
 
@@ -191,7 +191,7 @@ export function nextDocument(
   for (const { versionId } of change.putValues) {
     const version = versions.get(versionId);
     if (version === undefined) continue;
-    versions = withVersion(versions, versionId, withMembers(version, { written }));
+    versions = withVersion(versions, versionId, { ...version, written });
   }
   return { ...change, secret: { ...secret, versions, placement } };
 }

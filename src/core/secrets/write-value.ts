@@ -1,5 +1,4 @@
 // Adds a version to a secret: detects retries, moves labels and prunes old versions.
-import { withMembers } from "../../base/objects.ts";
 import { hasSameBytes } from "../../base/bytes.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
@@ -70,7 +69,7 @@ export function writeValue(
     return refuse("too_many_versions", { limit: limits.versions });
   }
 
-  const written = withMembers(secret, { changedAt: at, versions, labels });
+  const written = { ...secret, changedAt: at, versions, labels };
   const successor = rotation === undefined ? written : { ...written, rotation };
   return accept({ secret: successor, putValues: [{ versionId, value }], dropValues }, undefined);
 }

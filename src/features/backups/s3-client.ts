@@ -6,7 +6,7 @@ import type { S3, S3ClientConfig } from "@aws-sdk/client-s3";
 import type { HttpRequest, HttpResponse } from "@smithy/core/protocols";
 import { messageOf } from "../../base/errors.ts";
 import { openRequest, readAtMost } from "../../base/outbound-http.ts";
-import { silenceVersionNotice, type AwsCredentials } from "../../core/aws/credentials.ts";
+import type { AwsCredentials } from "../../core/aws/credentials.ts";
 import { StoreError, StoreFullError } from "./backup-store.ts";
 
 export interface S3Connection extends AwsCredentials {
@@ -57,7 +57,6 @@ export function clientSettings({
 
 /** A request that fails rejects with `StoreError`, or with the reason of `signal`. */
 export async function s3Client(connection: S3Connection, signal?: AbortSignal): Promise<S3> {
-  silenceVersionNotice();
   const sdk = await import("@aws-sdk/client-s3");
   const { SignatureV4 } = await import("@smithy/signature-v4");
   let latest: AwsCredentials | undefined;

@@ -1,5 +1,5 @@
 // ListSecrets and ListSecretVersionIds, and the validation of filters.
-import { withMembers, without } from "../../base/objects.ts";
+import { without } from "../../base/objects.ts";
 import { PageBudget } from "../../contract/codec.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
@@ -111,10 +111,11 @@ type ListedSecret = NonNullable<ResponseOf<"ListSecrets">["secretList"]>[number]
 
 export function listed(secret: SecretRecord): ListedSecret {
   const description = describeSecret(secret);
-  return withMembers<ListedSecret>(describedMembers(description), {
+  return {
+    ...describedMembers(description),
     secretVersionsToStages: stagesByVersion(description),
     ...without(replicationView(secret), "replicationStatus"),
-  });
+  };
 }
 
 type RequestFilter = NonNullable<RequestOf<"ListSecrets">["filters"]>[number];

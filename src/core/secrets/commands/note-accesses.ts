@@ -1,6 +1,5 @@
 // Records the day on which secrets were last read (AWS: LastAccessedDate). Reads are batched into
 // one command, so that a read needs no log entry of its own.
-import { withMembers } from "../../../base/objects.ts";
 import { changeTo, isTarget } from "../change.ts";
 import type {
   SecretChange,
@@ -45,7 +44,7 @@ export function noteAccess(
     const successor = readOn(version, day);
     if (successor !== version) versions = withVersion(versions, versionId, successor);
   }
-  const noted = withMembers(readOn(secret, day), { versions });
+  const noted = { ...readOn(secret, day), versions };
   const isKnown = noted.accessedDay === secret.accessedDay && versions === secret.versions;
   return isKnown ? undefined : changeTo(noted);
 }
@@ -65,5 +64,5 @@ export function readOn<Read extends { readonly accessedDay?: number }>(
 ): Read {
   const { accessedDay } = before;
   if (accessedDay !== undefined && accessedDay >= day) return before;
-  return withMembers(before, { accessedDay: day } as Partial<Read>);
+  return { ...before, accessedDay: day };
 }

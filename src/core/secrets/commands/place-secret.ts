@@ -2,7 +2,7 @@
 // change is skipped if the secret is no longer as it was when the change was planned.
 import type { SecretArn } from "../../../base/arn.ts";
 import type { EpochMs } from "../../../base/ids.ts";
-import { without, withMembers } from "../../../base/objects.ts";
+import { without } from "../../../base/objects.ts";
 import { changeTo, removed } from "../change.ts";
 import type { HistoryUpdate } from "../history-entry.ts";
 import { hasSamePlacement, type Placement } from "../placement.ts";
@@ -55,7 +55,7 @@ function isAsFound(secret: SecretRecord | undefined, found: FoundPlacement | und
 }
 
 function placed(secret: SecretRecord, placement: Placement, at: EpochMs): SecretChange {
-  const successor = withMembers(secret, { placement });
+  const successor = { ...secret, placement };
   // A tombstone is removed once the last region has confirmed the deletion.
   const isOver = secret.deletion !== undefined && secret.deletion.scheduledFor <= at;
   return isOver && placement.copies.length === 0 ? removed(successor) : changeTo(successor);

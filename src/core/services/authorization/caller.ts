@@ -74,7 +74,7 @@ type CallDetails = Omit<Caller, keyof Origin | "onAllowed" | "subject">;
 
 /**
  * Builds a caller with every property in a fixed order, so that all callers share one V8 hidden
- * class. Adding properties to a spread creates a new class each time (Node.js 20).
+ * class, whichever transport made them.
  */
 export function callerOf(
   { principal, requestId, deadlineMs, signal, onReflected, onDenied }: CallDetails,

@@ -1,6 +1,5 @@
 // Converts a row change to its stored form: the key within its generation, and the bytes.
 import { utf8 } from "../../../base/bytes.ts";
-import { withMembers } from "../../../base/objects.ts";
 import { isJournal } from "../../machine/journal.ts";
 import type { RowChange } from "../../machine/state-view.ts";
 import {
@@ -69,7 +68,7 @@ const encoders: { readonly [Kind in RowKind]: Encoder<ChangeOf<Kind>> } = {
   secret: ({ record }) => {
     if (record === undefined) return { payload: undefined };
     const versions = packed(record.versions);
-    const kept = versions === record.versions ? record : withMembers(record, { versions });
+    const kept = versions === record.versions ? record : { ...record, versions };
     return { payload: encodeSecret(kept), record: kept };
   },
   value: ({ value }) => ({ payload: value && encodeValue(value) }),

@@ -116,7 +116,6 @@ export function variablesOf(folders: readonly Folder[]): ReadonlyMap<string, Var
       const covered = previous === undefined ? [] : [previous, ...previous.covered];
       const rivals = isOwn ? [] : covered.filter((each) => each.prefix === prefix);
       const value = home.definition ? origin.value : valueSeenFrom(home.prefix, origin);
-      // This code avoids `{ ...origin, value }`, which costs several microseconds on Node.js 20.
       const variable = { name, prefix, secret, isOwn, value, covered, rivals };
       variables.set(name, key === undefined ? variable : Object.assign(variable, { key }));
     }

@@ -106,7 +106,7 @@ export function buildRows(
   items: readonly KnownItem[],
   acceptance: Acceptance,
 ): readonly ChecklistRow[] {
-  const itemsByName = groupBy(items, ({ name }) => name);
+  const itemsByName = Map.groupBy(items, ({ name }) => name);
   const rows = [...itemsByName.values()].flatMap((own) => {
     const resolved = own.map((item) => closeWithLogins(item, itemsByName, acceptance));
     return mergeIntoRow(resolved, acceptance) ?? [];
@@ -162,21 +162,6 @@ function urgencyRank({ state, logins = [] }: KnownItem): number {
   return urgencyOrder.indexOf(waitsForLogin ? "waits for login" : state);
 }
 
-/** Stands in for `Map.groupBy`, which Node.js 20 lacks. */
-export function groupBy<Item>(
-  items: readonly Item[],
-  toKey: (item: Item) => string,
-): Map<string, Item[]> {
-  const groups = new Map<string, Item[]>();
-  for (const item of items) {
-    const key = toKey(item);
-    const group = groups.get(key) ?? [];
-    group.push(item);
-    groups.set(key, group);
-  }
-  return groups;
-}
-
 export interface RowGroup {
   readonly title: string;
   readonly rows: readonly ChecklistRow[];
@@ -198,7 +183,7 @@ export function groupRows({
     const mark = protectedFolders?.has(Environment) ? " (protected)" : "";
     return `${rowStates[State]}: ${Environment || "no folder"}${mark}`;
   };
-  const groups = groupBy(rows.toSorted(compare), toTitle);
+  const groups = Map.groupBy(rows.toSorted(compare), toTitle);
   return [...groups].map(([title, own]) => ({ title, rows: own }));
 }
 

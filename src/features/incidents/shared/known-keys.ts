@@ -1,7 +1,7 @@
 // Lists the keys with which a leaver has encrypted or decrypted. Holdfast never sees the data of
 // applications, so it cannot say what the leaver knows, and only a person can close such a row.
 import { decryptions, encryptions } from "../../../contract/audit-activity.ts";
-import { groupBy, type KnownItem } from "./checklist.ts";
+import type { KnownItem } from "./checklist.ts";
 import { isoTime } from "./coverage.ts";
 import { codeOf, nearestRegion, type Inquiry, type RegionActivity } from "./inquiry.ts";
 
@@ -19,7 +19,7 @@ export async function listKnownKeys(
     return isUse && keyId !== undefined ? { keyId, isDecryption, lastDate } : [];
   });
   const items: KnownItem[] = [];
-  for (const [keyId, all] of groupBy(uses, (use) => use.keyId)) {
+  for (const [keyId, all] of Map.groupBy(uses, (use) => use.keyId)) {
     // A decryption may have revealed any of the key's data, so it decides the row.
     const decrypted = all.filter(({ isDecryption }) => isDecryption);
     const verb = decrypted.length > 0 ? "decrypted" : "encrypted";

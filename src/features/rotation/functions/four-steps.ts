@@ -139,10 +139,7 @@ async function moveCurrentLabel({ secrets, clientRequestToken }: RotationCall): 
   });
 }
 
-/**
- * Gives `work` a signal that aborts with `signal` or after `limitMs`. `AbortSignal.any` with
- * `AbortSignal.timeout` would not do: Node.js 20 garbage-collects the timeout before it fires.
- */
+/** Gives `work` a signal that aborts with `signal` or after `limitMs`. */
 export async function withinLimit<Reply>(
   signal: AbortSignal,
   limitMs: number,
