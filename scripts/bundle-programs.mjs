@@ -36,7 +36,6 @@ const separateChunks = {
     { name: "pino", test: /node_modules.pino\b/ },
   ],
   node: [
-    { name: "x509", test: /node_modules.(@peculiar|reflect-metadata)/ },
     // Drivers need these two without the generated code.
     { name: "long", test: /node_modules.long\b/ },
     { name: "bytes", test: /dist.src.base.bytes\.js/ },
