@@ -22,6 +22,19 @@ const precompress: Plugin = {
   },
 };
 
+/** Cloudscape's style sheet embeds eight large fonts. No page has light or heavy italics. */
+const withoutUnusedFonts: Plugin = {
+  name: "without-unused-fonts",
+  enforce: "pre",
+  transform: {
+    filter: { id: /global-styles.index\.css$/ },
+    handler: (css) =>
+      css.replaceAll(/@font-face\s*\{[^}]*\}/g, (font) =>
+        /font-style:\s*italic/.test(font) && /font-weight:\s*[38]00/.test(font) ? "" : font,
+      ),
+  },
+};
+
 /** For the third-party notices, which scripts/bundle.mjs writes. */
 const listPackages: Plugin = {
   name: "list-packages",
@@ -38,7 +51,7 @@ export default defineConfig({
   root: import.meta.dirname,
   base: "/console/",
   logLevel: "error",
-  plugins: [precompress, listPackages],
+  plugins: [withoutUnusedFonts, precompress, listPackages],
   build: {
     outDir,
     emptyOutDir: true,
