@@ -141,7 +141,7 @@ describe("a MySQL target", () => {
     });
     const secret = await secretFor("mariadb", server.port);
 
-    await assert.rejects(secret.run("setSecret"), { message: /LOCAL INFILE/ });
+    await assert.rejects(secret.run("setSecret"), { message: /requested the local file/ });
 
     assert.match(server.heard(), /sql_mode/);
     assert(!server.heard().includes("root:"));
