@@ -46,6 +46,13 @@ describe("what the command line prints", () => {
     assert.match(runs[0].stderr, /^The token has more than one line/);
   });
 
+  it("repeats no argument if there are too many", async () => {
+    const { stderr } = await bench.holdfast("secret put db hunter2");
+
+    assert.match(stderr, /^Too many arguments for 'put'\. Expected 1 argument but got 2\. /);
+    assert.doesNotMatch(stderr, /hunter2/);
+  });
+
   it("is nothing when the reader has closed the pipe", async () => {
     const child = spawn(process.execPath, [holdfastProgram, "--help"]);
     child.stdout.destroy();

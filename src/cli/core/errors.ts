@@ -275,12 +275,15 @@ function outcomeHint(command: Command): string {
 
 /** What follows the "=" may be a secret. */
 const unknownWithValue = /^(unknown (?:option|command) '[^=]*)=.*'/s;
+/** Commander lists the arguments if there are too many, and one may be a secret. */
+const excessWithValues = /^(too many arguments.*? but got \d+):.*/s;
 
 /** Prints Commander's error text in our format. */
 export function reportUsage(text: string, command: Command, advice?: string): void {
   const plain = text
     .replace(/^error: /, "")
     .replace(unknownWithValue, "$1'")
+    .replace(excessWithValues, "$1.")
     .trim();
   reportFailure(new UsageError(plain.charAt(0).toUpperCase() + plain.slice(1)), command, advice);
 }
