@@ -68,7 +68,9 @@ export async function openSqlServer(login: Login, signal: AbortSignal): Promise<
     await connected(connection);
   } catch (error) {
     await close();
-    throw failure(error, []);
+    // The driver's own message advises a setting that a secret does not have.
+    const isDeclined = login.tls === "verified" && (error as { code?: string }).code === "EENCRYPT";
+    throw isDeclined ? withoutTls(login) : failure(error, []);
   }
   return {
     run: async (batch, secrets = []) => {
@@ -89,10 +91,7 @@ export async function openSqlServer(login: Login, signal: AbortSignal): Promise<
   };
 }
 
-/**
- * Checks TLS right before the password is sent. The driver itself goes on in plaintext when a
- * server declines encryption.
- */
+/** Checks the server's certificate right before the password is sent. */
 function verifyTls(connection: Connection, login: Login): void {
   const sendLogin = connection.sendLogin7Packet.bind(connection);
   let socket: TLSSocket | undefined;
