@@ -1,7 +1,7 @@
 // A client whose nodes are near, distant or silent. Each endpoint is a proxy to the same server.
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
-import { describe } from "mocha";
+import { describe, it as itAlone } from "mocha";
 import { nearestFirst } from "../../src/base/nearby-addresses.ts";
 import { realWorld } from "../../src/client/client-calls.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
@@ -61,7 +61,8 @@ async function threeSites() {
 }
 
 describe("a client of nodes at several sites", () => {
-  it("starts with a near node, and looks again after a minute", async () => {
+  // The proxies share this process, so the start of other cases would delay the near node too.
+  itAlone("starts with a near node, and looks again after a minute", async () => {
     await using sites = await threeSites();
     const { arrange, read, endpoints, clock } = sites;
     arrange(silent, distant);
