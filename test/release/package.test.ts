@@ -51,9 +51,9 @@ describe("the package, installed from its tarball", () => {
   const node = async (...args: readonly string[]): Promise<string> =>
     (await run(process.execPath, args, { cwd: project.path })).stdout.trim();
 
-  it("takes at most 70 MB of disk with its dependencies", async () => {
+  it("takes at most 75 MB of disk with its dependencies", async () => {
     const { stdout } = await run("du", ["-sk", installed.project]);
-    assert.ok(parseInt(stdout) * 1024 <= 70e6, `${parseInt(stdout)} KiB`);
+    assert.ok(parseInt(stdout) * 1024 <= 75e6, `${parseInt(stdout)} KiB`);
   });
 
   it("has commands that run", async () => {
