@@ -12,6 +12,8 @@ import { startDevNode, type DevNode } from "../dev-node.ts";
 const lines = (count: number, line: (at: number) => string): string =>
   Array.from({ length: count }, (_, at) => line(at)).join("");
 const value = "v".repeat(150);
+/** The limit also counts the 512 MiB that V8 reserves for compiled code, and leaves untouched. */
+const dataLimit = 2 ** 30 + 512 * 2 ** 20;
 const wasRead = /UnrecognizedClientException/;
 
 const cases: readonly (readonly [file: string, content: () => string, outcome: RegExp])[] = [
@@ -54,7 +56,7 @@ describe("a file at its limit", () => {
       const settings = { ...node.environment, HOLDFAST_TOKEN: "hft_wrong" };
 
       await using run = new Background(
-        [prlimit, "--core=0", `--data=${2 ** 30}`, ...holdfast, ...words, "--dry-run"],
+        [prlimit, "--core=0", `--data=${dataLimit}`, ...holdfast, ...words, "--dry-run"],
         settings,
         folder.path,
       );
