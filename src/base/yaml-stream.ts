@@ -148,7 +148,8 @@ class Converter implements ParsedYaml {
     }
     const [offset, end] = node.range ?? [near, near];
     // The package builds a quoted string letter by letter; a copy is far smaller.
-    const text = structuredClone(node.source ?? "");
+    // `structuredClone` would return the same string.
+    const text = JSON.parse(JSON.stringify(node.source ?? "")) as string;
     if (isAlias(node)) return { kind: "alias", offset, text, value: null, anchor: undefined };
     if (node.tag === "!") throw this.#unknownTag(offset);
     if (node.type === "PLAIN") this.#checkComment(end);
