@@ -56,13 +56,15 @@ export async function openMysql(login: Login, signal: AbortSignal): Promise<Mysq
       "SET SESSION sql_mode = '' /*M! , sql_mode = 'NO_AUTO_CREATE_USER' */ " +
         "/*!80017 , print_identified_with_as_hex = ON */",
     ).catch(unlessExpired);
+    const [version] = await run("SELECT VERSION() LIMIT 1").catch(unlessExpired);
+    // The driver follows SET NAMES with a SELECT, which an expired password does not allow.
+    if (version !== undefined) await run("SET NAMES utf8mb4");
     // Without autocommit, a session would go on seeing the users of its first query.
     await run(
-      "SET NAMES utf8mb4, autocommit = 1, sql_select_limit = 4294967295, sql_big_selects = 1, " +
+      "SET autocommit = 1, sql_select_limit = 4294967295, sql_big_selects = 1, " +
         "sql_safe_updates = 0, sql_quote_show_create = 1, group_concat_max_len = 1048576",
     ).catch(unlessExpired);
     await run("SET SESSION TRANSACTION READ WRITE").catch(unlessExpired);
-    const [version] = await run("SELECT VERSION()").catch(unlessExpired);
     return {
       run,
       text: (text) => connection.escape(text),
@@ -109,6 +111,8 @@ async function connected(
       password: login.password,
       ...(login.dbname !== undefined && { database: login.dbname }),
       ...(login.tls === "verified" && { ssl: tls }),
+      // MySQL's login without TLS needs the server's key. The secret has accepted that risk.
+      allowPublicKeyRetrieval: login.tls === "off",
       stream,
       flags: ["-LOCAL_FILES", "CAN_HANDLE_EXPIRED_PASSWORDS"],
       authPlugins: { client_ed25519: () => ed25519 },
