@@ -287,7 +287,9 @@ describe("giving secrets to a program", () => {
         fs.openSync("/dev/tty");
         console.log([0, 1, 2].every(tty.isatty), process.env.password);`;
       const words = [...holdfast, "run", "--from", "db", "--", process.execPath, "-e", program];
-      await using terminal = new TerminalSession(words, node.environment);
+      // With a further descriptor, the wrapper stays as the program's parent.
+      const withParent = ["sh", "-c", 'exec "$@" 3</dev/null', "sh", ...words];
+      await using terminal = new TerminalSession(withParent, node.environment);
       await terminal.shows(/true s3cret\/pw/);
 
       terminal.type("\x03");
