@@ -27,7 +27,7 @@ const output = resolve(process.env["INIT_CWD"] ?? ".", process.argv[2] ?? resolv
 /** The bundles load these from node_modules (bundle-programs.mjs). */
 const externalPackages = ["level", "tweetnacl"];
 
-/** Some installations have only the program. They get our copy of their release line's licence. */
+/** If Node.js is installed without its licence, the build uses our copy for that major version. */
 const nodeLicence = ["LICENSE", "share/doc/nodejs/LICENSE", "share/doc/node/LICENSE"]
   .map((path) => join(dirname(process.execPath), "..", path))
   .concat(`scripts/licenses/node-${parseInt(process.versions.node)}.txt`)

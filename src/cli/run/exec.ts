@@ -7,8 +7,8 @@ import { keepOutputBlocking } from "./processes.ts";
 
 /**
  * Some releases of Node.js abort if `execve` fails, and the core dump would contain the secrets.
- * So this starts env, which reports its own failures, and only with half of what Linux usually
- * accepts.
+ * So we execute `env`, which starts the program and reports any failure. The arguments and
+ * variables may take half of the size that Linux usually accepts.
  */
 const env = "/usr/bin/env";
 const maxBytes = 1024 * 1024;

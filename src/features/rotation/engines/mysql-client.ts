@@ -111,7 +111,8 @@ async function connected(
       password: login.password,
       ...(login.dbname !== undefined && { database: login.dbname }),
       ...(login.tls === "verified" && { ssl: tls }),
-      // MySQL's login without TLS needs the server's key. The secret has accepted that risk.
+      // Without TLS, MySQL's login fetches the server's public key, which an impostor could
+      // replace. A secret with `"ssl": false` already allows an unverified server.
       allowPublicKeyRetrieval: login.tls === "off",
       stream,
       flags: ["-LOCAL_FILES", "CAN_HANDLE_EXPIRED_PASSWORDS"],
