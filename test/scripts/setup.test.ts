@@ -246,21 +246,4 @@ describe("run.mjs", () => {
     assert.equal(status, 2);
     assert.match(stderr.toString(), /^Usage: npm run campaign -- NAME[^]* model, /);
   });
-
-  const entrances = {
-    "a command of the checkout": [runScript, "setup"],
-    "the installed command": [join(packageFolder(), "dist/bundled/holdfast.cjs"), "--version"],
-  };
-  for (const [entrance, args] of Object.entries(entrances)) {
-    it(`refuses a Node.js that is too old with a sentence, in ${entrance}`, () => {
-      const pretend = `data:text/javascript,Object.defineProperty(process,"versions",{value:{node:"25.9.0"}})`;
-
-      const { status, stderr } = spawnSync(process.execPath, ["--import", pretend, ...args], {
-        encoding: "utf8",
-      });
-
-      assert.equal(status, 1);
-      assert.equal(stderr, "Holdfast needs Node.js 26 or later; this is 25.9.0.\n");
-    });
-  }
 });

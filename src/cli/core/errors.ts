@@ -1,6 +1,7 @@
 // How a command fails: one line, of text or JSON, that says what failed and what to do, and an
 // exit code. A denial says what to do in a short line of its own, before the details.
 import type { Command } from "commander";
+import { withoutValues } from "../../base/usage-text.ts";
 import {
   oneLine,
   printErr,
@@ -273,17 +274,10 @@ function outcomeHint(command: Command): string {
     : `Run ${quotedCommand("secret show", "SECRET")} to see the outcome.`;
 }
 
-/** What follows the "=" may be a secret. */
-const unknownWithValue = /^(unknown (?:option|command) '[^=]*)=.*'/s;
-/** Commander lists the arguments if there are too many, and one may be a secret. */
-const excessWithValues = /^(too many arguments.*? but got \d+):.*/s;
-
 /** Prints Commander's error text in our format. */
 export function reportUsage(text: string, command: Command, advice?: string): void {
-  const plain = text
+  const plain = withoutValues(text)
     .replace(/^error: /, "")
-    .replace(unknownWithValue, "$1'")
-    .replace(excessWithValues, "$1.")
     .trim();
   reportFailure(new UsageError(plain.charAt(0).toUpperCase() + plain.slice(1)), command, advice);
 }

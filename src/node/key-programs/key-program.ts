@@ -2,6 +2,7 @@
 // crypto/key-command.ts, and HTTP requests with a deadline and a bounded response.
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
 import { Argument, CommanderError, type Command } from "commander";
+import { withoutValues } from "../../base/usage-text.ts";
 import {
   failureOf,
   readAtMost,
@@ -38,6 +39,11 @@ export async function runKeyProgram(
   command
     .addArgument(new Argument("<action>", "appended by the node").choices(["wrap", "unwrap"]))
     .exitOverride()
+    .configureOutput({
+      outputError: (message, write) => {
+        write(withoutValues(message));
+      },
+    })
     .action(async (action: "wrap" | "unwrap") => {
       const region = process.env["HOLDFAST_REGION"] ?? "";
       if (region === "") {
