@@ -1,5 +1,6 @@
 // The client for MySQL and MariaDB. It sends the server no local file, and no cleartext password.
 // The exception is MySQL's `caching_sha2_password`, under TLS, at the first login after a change.
+import { once } from "node:events";
 import type { Connection } from "mysql2/promise";
 import { trustOf, type Login } from "../functions/login.ts";
 import { RotationError } from "../functions/rotation-function.ts";
@@ -56,15 +57,13 @@ export async function openMysql(login: Login, signal: AbortSignal): Promise<Mysq
       "SET SESSION sql_mode = '' /*M! , sql_mode = 'NO_AUTO_CREATE_USER' */ " +
         "/*!80017 , print_identified_with_as_hex = ON */",
     ).catch(unlessExpired);
-    const [version] = await run("SELECT VERSION() LIMIT 1").catch(unlessExpired);
-    // The driver follows SET NAMES with a SELECT, which an expired password does not allow.
-    if (version !== undefined) await run("SET NAMES utf8mb4");
     // Without autocommit, a session would go on seeing the users of its first query.
     await run(
-      "SET autocommit = 1, sql_select_limit = 4294967295, sql_big_selects = 1, " +
+      "SET NAMES utf8mb4, autocommit = 1, sql_select_limit = 4294967295, sql_big_selects = 1, " +
         "sql_safe_updates = 0, sql_quote_show_create = 1, group_concat_max_len = 1048576",
     ).catch(unlessExpired);
     await run("SET SESSION TRANSACTION READ WRITE").catch(unlessExpired);
+    const [version] = await run("SELECT VERSION()").catch(unlessExpired);
     return {
       run,
       text: (text) => connection.escape(text),
@@ -95,7 +94,7 @@ async function connected(
   handshake: Handshake,
   signal: AbortSignal,
 ): Promise<Connection> {
-  const { createConnection } = await import("mysql2/promise");
+  const { createConnection } = await import("mysql2");
   const stream = await connectTo(login, signal);
   const tls = { rejectUnauthorized: true, verifyIdentity: true, ...trustOf(login) };
   stream.once("data", (bytes: Buffer) => (handshake.greeting = bytes.toString("latin1")));
@@ -104,7 +103,7 @@ async function connected(
     return ed25519Signature(login.password, nonce);
   };
   try {
-    const connection = await createConnection({
+    const connection = createConnection({
       host: login.host,
       port: login.port,
       user: login.username,
@@ -120,15 +119,28 @@ async function connected(
       connectTimeout: connectLimitMs,
       charset: "UTF8MB4_GENERAL_CI",
     });
+    skipCharacterSetQuery(connection);
     // A statement in flight reports a lost connection to its own caller.
     connection.on("error", () => undefined);
-    return connection;
+    await once(connection, "connect");
+    return connection.promise();
   } catch (error) {
     stream.destroy();
     if (codeOf(error) === "HANDSHAKE_NO_SSL_SUPPORT") throw withoutTls(login);
     const context = { login, secrets: [login.password], failureOf: failureOfLogin(error) };
     throw unsupportedPlugin(error, login) ?? failureFrom(error, context);
   }
+}
+
+/**
+ * The driver queries the session's character set after SET NAMES, and after logging in to a server
+ * whose default is GBK, Big5 or Shift JIS. An expired password allows no query, so the driver would
+ * end the session before the password can be changed. It has no option to prevent that. The query
+ * is not needed, because `openMysql` selects utf8mb4 before any string is quoted.
+ */
+function skipCharacterSetQuery(connection: object): void {
+  const neverSet = { get: () => false, set: () => undefined };
+  Object.defineProperty(connection, "_clientCharsetUnknown", neverSet);
 }
 
 function unsupportedPlugin(error: unknown, { host, port }: Login): RotationError | undefined {

@@ -1,41 +1,12 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { createServer, type AddressInfo, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { describe, it } from "mocha";
 import { closedPort } from "../../../support/private-server.ts";
 import { RotatedSecret } from "./rotated-secret.ts";
+import { mysqlGreeting, mysqlOk, mysqlPacket, target } from "./scripted-target.ts";
 
 const password = "known to the user alone";
-
-interface Target extends AsyncDisposable {
-  readonly port: number;
-  /** Everything it was told. */
-  heard(): string;
-}
-
-/** Somebody who listens where a database should. */
-async function target(meet: (socket: Socket) => void): Promise<Target> {
-  const heard: Buffer[] = [];
-  const sockets = new Set<Socket>();
-  const server = createServer((socket) => {
-    sockets.add(socket);
-    socket.on("data", (bytes: Buffer) => heard.push(bytes));
-    // A connection that we cut is what these tests are about.
-    socket.on("error", () => undefined);
-    meet(socket);
-  }).listen(0, "127.0.0.1");
-  await once(server, "listening");
-  return {
-    port: (server.address() as AddressInfo).port,
-    heard: () => Buffer.concat(heard).toString("latin1"),
-    [Symbol.asyncDispose]: async () => {
-      for (const socket of sockets) socket.destroy();
-      server.close();
-      await once(server, "close");
-    },
-  };
-}
 
 async function secretFor(
   engine: "postgres" | "mariadb" | "redis",
@@ -98,24 +69,11 @@ describe("a PostgreSQL target", () => {
   });
 });
 
-/** A packet of MySQL's: its length, its number, its bytes. */
-function packet(number: number, ...parts: readonly (string | readonly number[])[]): Buffer {
-  const body = Buffer.concat(parts.map((part) => Buffer.from(part as string, "latin1")));
-  return Buffer.concat([Buffer.from([body.length, 0, 0, number]), body]);
-}
-
-/** Protocol 10, without TLS, but with plugins for passwords. */
-const greeting = packet(
-  ...[0, "\x0a8.0.0\0", [1, 0, 0, 0], "saltsalt\0", [0xff, 0xf7, 33, 2, 0, 0xff, 0x81, 21]],
-  ...["\0".repeat(10), "saltsaltsalt\0", "mysql_native_password\0"],
-);
-const accepted = packet(2, [0, 0, 0, 2, 0, 0, 0]);
-
 describe("a MySQL target", () => {
   it("that asks for the password itself gets no password", async () => {
     await using server = await target((socket) => {
-      socket.write(greeting);
-      socket.once("data", () => socket.write(packet(2, "\xfemysql_clear_password\0")));
+      socket.write(mysqlGreeting());
+      socket.once("data", () => socket.write(mysqlPacket(2, "\xfemysql_clear_password\0")));
     });
     const secret = await secretFor("mariadb", server.port);
 
@@ -130,12 +88,12 @@ describe("a MySQL target", () => {
 
   it("that asks for a file gets none", async () => {
     await using server = await target((socket) => {
-      socket.write(greeting);
+      socket.write(mysqlGreeting());
       socket.once("data", () => {
-        socket.write(accepted);
+        socket.write(mysqlOk(2));
         socket.once("data", () => {
-          socket.write(packet(1, "\xfb/etc/passwd"));
-          socket.once("data", () => socket.write(packet(3, [0, 0, 0, 2, 0, 0, 0])));
+          socket.write(mysqlPacket(1, "\xfb/etc/passwd"));
+          socket.once("data", () => socket.write(mysqlOk(3)));
         });
       });
     });
@@ -148,7 +106,7 @@ describe("a MySQL target", () => {
   });
 
   it("without TLS is not spoken to, unless the secret says so", async () => {
-    await using server = await target((socket) => socket.write(greeting));
+    await using server = await target((socket) => socket.write(mysqlGreeting()));
     const secret = await secretFor("mariadb", server.port, {});
 
     await assert.rejects(secret.run("setSecret"), {

@@ -379,3 +379,36 @@ for (const engine of ["mariadb", "mysql"] as const) {
     });
   });
 }
+
+// In GBK, the second byte of a character can be a backslash, which the driver guards against.
+describe("a server whose default character set is not UTF-8", () => {
+  const ignoresClient = "--skip-character-set-client-handshake";
+  const servers = [
+    ["MySQL", mysqlServer, ["--character-set-server=gbk"]],
+    ["MariaDB", mariadbServer, ["--character-set-server=gbk"]],
+    ["MariaDB", mariadbServer, ["--character-set-server=gbk", ignoresClient]],
+    ["MariaDB", mariadbServer, ["--character-set-server=latin1", ignoresClient]],
+  ] as const;
+  for (const [name, start, flags] of servers) {
+    describe(`${name} ${flags.join(" ")}`, () => {
+      before(async function () {
+        server = await start(this, ...flags);
+      });
+      after(() => (server as MariadbServer | undefined)?.[Symbol.asyncDispose]());
+
+      for (const [strategy, setup] of [
+        ["alone", create],
+        ["alone", `${create} PASSWORD EXPIRE`],
+        ["single-user", `${create} PASSWORD EXPIRE`],
+      ] as const) {
+        it(`rotates ${strategy} after ${setup}`, async () => {
+          const secret = await prepared(strategy, setup);
+
+          await secret.checkAndRotate();
+
+          await assertRotated(secret);
+        });
+      }
+    });
+  }
+});
