@@ -43,7 +43,7 @@ export function realReaders(folder: () => string) {
     ["dotenv", "dotenv", () => (contents) => contents.map((content) => parse(content))],
     ["node --env-file", "dotenv", () => node(process.execPath)],
     [
-      "the newest node --env-file",
+      "conda-forge's node --env-file",
       "dotenv",
       (test) => node(requireCondaProgram(test, "nodejs", "node")),
     ],

@@ -42,7 +42,7 @@ const settings = {
   "a umask, limits and a priority": "umask 027; ulimit -Ss 4096 -Sf 9999; renice -n 3 $$ >&2",
 };
 
-for (const release of ["this", "the newest"] as const) {
+for (const release of ["this", "conda-forge's"] as const) {
   describe(`holdfast run beside env, on ${release} Node.js`, () => {
     let node: DevNode;
     let program: string;
