@@ -4,7 +4,7 @@
 //   holdfast.cjs              the entry point of the command
 //   load.cjs                  the loader (scripts/load-bundle.cjs)
 //   chunks/GROUP/*.cjs        the code; what `import()` names, such as a driver, loads on demand
-//   chunks/GROUP/RUNTIME/     V8's compiled form of each chunk
+//   chunks/GROUP/RUNTIME/     V8's compiled form of each chunk but the large drivers
 //
 // The chunks are CommonJS, because the loader gives their cache to `vm.Script`, which cannot
 // compile an ES module. So a program cannot use top-level await.
@@ -102,10 +102,11 @@ async function bundleGroup(group, programs) {
   });
   const chunks = output.filter((file) => file.type === "chunk");
   for (const chunk of chunks.filter(({ isEntry }) => isEntry)) writeEntryPoint(group, chunk);
-  const compile = ["scripts/write-code-cache.mjs", dir];
+  const cached = chunks.filter((chunk) => !isLargeDriver(chunk)).map(({ fileName }) => fileName);
+  const compile = ["scripts/write-code-cache.mjs", dir, ...cached];
+  const eager = eagerChunks(chunks).map((name) => `--eager=${name}`);
   // V8 rejects a cache that was made with other options.
-  const args =
-    group === "cli" ? [...compile, ...eagerChunks(chunks)] : [...nodeOptionsFor(""), ...compile];
+  const args = group === "cli" ? [...compile, ...eager] : [...nodeOptionsFor(""), ...compile];
   await promisify(execFile)(process.execPath, args);
   return chunks.flatMap(({ moduleIds }) => moduleIds.map((id) => relative(".", id)));
 }
@@ -125,6 +126,15 @@ function plainExports({ isEntry, isDynamicEntry, moduleIds, exports }) {
 /** @param {string} id */
 function isOurModule(id) {
   return id.startsWith(resolve("dist"));
+}
+
+/**
+ * The caches of these drivers would add 3 MB to the package, and save a rotation only about 20 ms.
+ *
+ * @param {import("rolldown").OutputChunk} chunk
+ */
+function isLargeDriver({ moduleIds }) {
+  return moduleIds.some((id) => /node_modules.(@redis|mongodb|mysql2|oracledb)\b/.test(id));
 }
 
 /**

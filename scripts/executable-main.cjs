@@ -35,7 +35,7 @@ function loadProgram(program) {
   const exported = loadFrom(`./${program.replaceAll("/", ".")}.cjs`, {
     folder: `${root}dist/bundled/chunks/${group}`,
     readCode: (file) => readPacked(file).toString(),
-    readCache: readPacked,
+    readCache: (file) => (file.slice(root.length) in places ? readPacked(file) : undefined),
     // In an executable, this loads only the modules of Node.js itself.
     requireOther: require,
   });

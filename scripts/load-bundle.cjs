@@ -41,7 +41,7 @@ function load(group, entry) {
   return loadFrom(entry, {
     folder,
     readCode: (file) => readFileSync(file, "utf8"),
-    // The clean-up of an image may have deleted it.
+    // A large driver has no cache, and the clean-up of an image may have deleted any other.
     readCache: (file) => (existsSync(file) ? readFileSync(file) : undefined),
     requireOther: isSea() ? confined(plainRequire) : plainRequire,
   });

@@ -51,9 +51,9 @@ describe("the package, installed from its tarball", () => {
   const node = async (...args: readonly string[]): Promise<string> =>
     (await run(process.execPath, args, { cwd: project.path })).stdout.trim();
 
-  it("takes at most 75 MB of disk with its dependencies", async () => {
+  it("takes at most 70 MB of disk with its dependencies", async () => {
     const { stdout } = await run("du", ["-sk", installed.project]);
-    assert.ok(parseInt(stdout) * 1024 <= 75e6, `${parseInt(stdout)} KiB`);
+    assert.ok(parseInt(stdout) * 1024 <= 70e6, `${parseInt(stdout)} KiB`);
   });
 
   it("has commands that run", async () => {
@@ -103,7 +103,7 @@ describe("the package, installed from its tarball", () => {
       "pg",
       "mysql2",
       "mongodb",
-      "redis",
+      "@redis/client",
       "tedious",
       "oracledb",
       "zod",
@@ -127,13 +127,13 @@ describe("the package, installed from its tarball", () => {
   });
 
   for (const [group, options] of Object.entries({ cli: [], node: nodeOptionsFor("") })) {
-    it(`has a code cache that V8 accepts for each ${group} chunk`, async () => {
+    it(`has only code caches that V8 accepts for the ${group} chunks`, async () => {
       const bundled = join(installed.folder, "dist/bundled");
       const program = `
         const { compile, runtime } = require(process.argv[1]);
         process.chdir(process.argv[2]);
         const cacheOf = (name) => fs.readFileSync(path.join(runtime, name + ".cache"));
-        const names = fs.readdirSync(".").filter((name) => name.endsWith(".cjs"));
+        const names = fs.readdirSync(runtime).map((name) => path.basename(name, ".cache"));
         [...new Set(names.map((name) => compile(name, cacheOf(name)).cachedDataRejected))].join()`;
       const args = [join(bundled, "load.cjs"), join(bundled, "chunks", group)];
       assert.equal(await node(...options, "-p", program, ...args), "false");

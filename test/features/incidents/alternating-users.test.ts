@@ -1,7 +1,7 @@
 // With alternating users, and in Redis, the password from before a rotation still logs in.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { createClient } from "redis";
+import { createClient } from "@redis/client";
 import { redisServer } from "../../support/redis-server.ts";
 import { until } from "../../support/waiting.ts";
 import { postgres } from "../leases/databases/servers.ts";

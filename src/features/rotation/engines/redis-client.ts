@@ -19,7 +19,7 @@ export interface RedisLogin extends Login {
 }
 
 export async function openRedis(login: RedisLogin, signal: AbortSignal): Promise<RedisClient> {
-  const { createClient, ConnectionTimeoutError } = await import("redis");
+  const { createClient, ConnectionTimeoutError } = await import("@redis/client");
   const context = { login, secrets: [login.password], failureOf };
   const { host, port, username, password, certificateNames = [host] } = login;
   const place = { host, port, connectTimeout: connectLimitMs, reconnectStrategy: false } as const;

@@ -10,7 +10,7 @@ import { createInterface } from "node:readline";
 import type { Context } from "mocha";
 import { createConnection, type RowDataPacket } from "mysql2/promise";
 import pg from "pg";
-import { createClient } from "redis";
+import { createClient } from "@redis/client";
 import { packageFolder } from "../../../../src/base/package-folder.ts";
 import { cachedFolder } from "../../../support/cached-folder.ts";
 import { requireProgram } from "../../../support/private-server.ts";

@@ -1,7 +1,7 @@
 // The issuers of credentials. Only they decide whether a stored value still logs in.
 import assert from "node:assert/strict";
 import type { Context } from "mocha";
-import { createClient } from "redis";
+import { createClient } from "@redis/client";
 import type { DevNode } from "../../../cli/dev-node.ts";
 import { runHoldfast } from "../../../cli/run-holdfast.ts";
 import type { Random } from "../../../nemesis/random.ts";

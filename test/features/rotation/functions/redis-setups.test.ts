@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { afterEach, describe, it, type Context } from "mocha";
-import { createClient } from "redis";
+import { createClient } from "@redis/client";
 import { freePort } from "../../../support/private-server.ts";
 import { redisServer, type RedisServer } from "../../../support/redis-server.ts";
 import { RotatedSecret, type Credential } from "./rotated-secret.ts";

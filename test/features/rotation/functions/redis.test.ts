@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { after, before, describe, it } from "mocha";
-import { createClient } from "redis";
+import { createClient } from "@redis/client";
 import { redisServer, type RedisServer } from "../../../support/redis-server.ts";
 import { RotatedSecret, type Credential } from "./rotated-secret.ts";
 
