@@ -58,6 +58,12 @@ const inward: Direction = {
   made: new WeakMap(),
 };
 
+const taking: Direction = {
+  ...inward,
+  scalars: { ...inward.scalars, bytes: moveBytes },
+  made: new WeakMap(),
+};
+
 const completing: Direction = {
   scalars: { plain: same, long: same, time: same, bytes: same },
   wrapped: (convertList) => convertList,
@@ -81,6 +87,15 @@ export function toWire(shapes: MessageShapes, name: string, message: object): Me
 /** Converts a message from the codec. Absent fields are omitted, never set to `undefined`. */
 export function fromWire(shapes: MessageShapes, name: string, message: object): Message {
   return conversionOf(shapes, inward).message(name, message as Message);
+}
+
+/**
+ * Like `fromWire`, but moves each field's bytes into a buffer of their own, and wipes the original.
+ * A received message shares its buffer with other messages, so an application that passed on
+ * `secretBinary.buffer` would otherwise pass on other secrets too.
+ */
+export function takeFromWire(shapes: MessageShapes, name: string, message: object): Message {
+  return conversionOf(shapes, taking).message(name, message as Message);
 }
 
 function conversionOf(shapes: MessageShapes, direction: Direction): Conversion {
@@ -178,4 +193,12 @@ function timeFromWire(value: unknown): number {
 function viewOf(value: unknown): Uint8Array {
   const bytes = value as Uint8Array;
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+function moveBytes(value: unknown): Uint8Array {
+  const bytes = value as Uint8Array;
+  const moved = new Uint8Array(new ArrayBuffer(bytes.length));
+  moved.set(bytes);
+  bytes.fill(0);
+  return moved;
 }

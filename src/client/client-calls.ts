@@ -7,7 +7,7 @@ import { follow } from "../base/followed-file.ts";
 import { backoffMs } from "../base/backoff.ts";
 import { later, systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy, type Entropy } from "../base/entropy.ts";
-import { fromWire, toWire, type Message } from "../base/message-shape.ts";
+import { takeFromWire, toWire, type Message } from "../base/message-shape.ts";
 import { responding } from "../base/nearby-addresses.ts";
 import { publicService } from "../contract/public-services.ts";
 import { operations, type CallName, type StreamName } from "../contract/operations.ts";
@@ -433,7 +433,7 @@ function mayQueue({ method, request, repeatability }: LogicalCall): boolean {
 }
 
 function decode(name: CallName, message: Message): object {
-  return fromWire(messageShapes, `${name}Response`, message);
+  return takeFromWire(messageShapes, `${name}Response`, message);
 }
 
 async function* watchAt(

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { fromWire, toWire, type MessageShapes } from "../../src/base/message-shape.ts";
+import {
+  fromWire,
+  takeFromWire,
+  toWire,
+  type MessageShapes,
+} from "../../src/base/message-shape.ts";
 
 const shapes: MessageShapes = {
   Outer: {
@@ -66,6 +71,15 @@ describe("message shape", () => {
     const wire = toWire(shapes, "Outer", { labels });
 
     assert.deepEqual(Object.keys(wire["labels"] as object), ["__proto__"]);
+  });
+
+  it("can move the bytes out of a buffer that holds other messages", () => {
+    const pool = Buffer.from([1, 2, 3, 4]);
+
+    const { blob } = takeFromWire(shapes, "Outer", { blob: pool.subarray(1, 3) });
+
+    assert.deepEqual(new Uint8Array((blob as Uint8Array).buffer), Uint8Array.of(2, 3));
+    assert.deepEqual([...pool], [1, 0, 0, 4]);
   });
 
   it("gives a view of the bytes, so that wiping one wipes the other", () => {
