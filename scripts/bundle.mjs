@@ -37,6 +37,8 @@ async function bundleLibrary(input, file) {
     input,
     platform: "node",
     tsconfig: false,
+    // An application's own bundler or test runner may fail to parse `using`.
+    transform: { target: "es2024" },
     external: Object.keys(manifest.dependencies).map((name) => new RegExp(`^${name}(/|$)`)),
     output: {
       file,

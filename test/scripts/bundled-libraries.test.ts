@@ -1,7 +1,7 @@
 // The bundler may change the order in which libraries load, which the source's tests cannot see.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { globSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
@@ -16,5 +16,14 @@ describe("a node's bundle", () => {
     const printed = execFileSync(process.execPath, ["-e", program], { cwd: chunks });
 
     assert.equal(printed.toString(), "One, two\n");
+  });
+});
+
+describe("the client library's bundle", () => {
+  it("has no `using` declaration, which an application's tools may fail to parse", () => {
+    const code = readFileSync(join(packageFolder(), "dist/client/client.cjs"), "utf8");
+
+    assert.match(code, /withFreshOnAuthFailure/);
+    assert.equal(/^\s*(await )?using \w+ =.*/m.exec(code)?.[0], undefined);
   });
 });
