@@ -1,10 +1,13 @@
 // Loads a bundled program with the code that V8 compiled for it during the build. The cache is part
 // of the installation and is never written at run time, so it is as trustworthy as the code itself.
 "use strict";
-// npm installs a package despite its `engines`, and an older Node.js would report a syntax error.
+// npm only warns if `engines` does not match. Without this check, an older Node.js would fail with
+// a syntax error. 78 is a node's exit code for a fault that a restart does not repair.
 if (parseInt(process.versions.node) < 26) {
-  console.error(`Holdfast needs Node.js 26 or later; this is ${process.versions.node}.`);
-  process.exit(1);
+  console.error(
+    `Holdfast needs Node.js 26 or later; this is ${process.versions.node}. Upgrade ${process.execPath}, or install Holdfast's executable, which needs no Node.js.`,
+  );
+  process.exit(78);
 }
 
 const { existsSync, readFileSync } = require("node:fs");

@@ -8,14 +8,22 @@ function runNode(...args: string[]) {
 }
 
 describe("an entry point", () => {
-  for (const program of ["scripts/run.mjs", "dist/bundled/holdfast.cjs"]) {
-    it(`refuses a Node.js that is too old with a sentence: ${program}`, () => {
-      const pretend = `data:text/javascript,Object.defineProperty(process,"versions",{value:{node:"25.9.0"}})`;
+  const pretend = `data:text/javascript,Object.defineProperty(process,"versions",{value:{node:"25.9.0"}})`;
+  const tooOld = "Holdfast needs Node.js 26 or later; this is 25.9.0.";
 
+  it("of the npm scripts rejects a Node.js that is too old", () => {
+    const { status, stderr } = runNode("--import", pretend, "scripts/run.mjs", "--version");
+
+    assert.equal(status, 1);
+    assert.equal(stderr, `${tooOld}\n`);
+  });
+
+  for (const program of ["dist/bundled/holdfast.cjs", "dist/src/server/main.js"]) {
+    it(`rejects that Node.js with a code on which systemd does not restart: ${program}`, () => {
       const { status, stderr } = runNode("--import", pretend, program, "--version");
 
-      assert.equal(status, 1);
-      assert.equal(stderr, "Holdfast needs Node.js 26 or later; this is 25.9.0.\n");
+      assert.equal(status, 78);
+      assert.ok(stderr.startsWith(`${tooOld} Upgrade ${process.execPath}, or `), stderr);
     });
   }
 
