@@ -5,6 +5,6 @@ const unknownWithValue = /^((?:error: )?unknown (?:option|command) '[^=]*)=.*'/s
 /** If a command gets too many arguments, Commander lists all of them. */
 const excessWithValues = /^((?:error: )?too many arguments.*? but got \d+):.*\./s;
 
-export function withoutValues(message: string): string {
+export function withoutArgumentValues(message: string): string {
   return message.replace(unknownWithValue, "$1'").replace(excessWithValues, "$1.");
 }

@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { after, before, describe, it } from "mocha";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { CommandBench } from "./command-bench.ts";
 import { holdfastProgram } from "./run-holdfast.ts";
 
@@ -29,6 +30,16 @@ describe("what the command line prints", () => {
     assert.match(json.stdout, /^[ -~\n]+$/);
     assert.deepEqual(JSON.parse(json.stdout), { SecretString: hostile });
     assert.equal(value.stdout, hostile);
+  });
+
+  it("points to the server's version if the server does not know an operation", async () => {
+    await using older = await CommandBench.open(() => {
+      throw refuseCall("unknown_operation", {});
+    });
+
+    const { stderr } = await older.holdfast("key list");
+
+    assert.match(stderr, /may run an earlier release .* Run "holdfast status"/);
   });
 
   it("has no token that is malformed, or given in the wrong place", async () => {

@@ -1,7 +1,7 @@
 // How a command fails: one line, of text or JSON, that says what failed and what to do, and an
 // exit code. A denial says what to do in a short line of its own, before the details.
 import type { Command } from "commander";
-import { withoutValues } from "../../base/usage-text.ts";
+import { withoutArgumentValues } from "../../base/usage-text.ts";
 import {
   oneLine,
   printErr,
@@ -96,6 +96,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   rotation_unfinished: `Run ${quotedCommand("rotation show", "SECRET")} to see why. If the target still has the old value, ${quotedCommand("rotation abandon", "SECRET")} ends that rotation.`,
   rotation_not_relinked: `Run ${quotedCommand("region status")} to see which region is missing. If you know that none has taken the secret over, add --force.`,
   region_unknown: `Run ${quotedCommand("region status")} to see the linked regions.`,
+  unknown_operation: `The server may run an earlier release than this command needs. Run ${quotedCommand("status")} to see its version.`,
   unknown_node: `${members} the members.`,
   node_id_used: `${members} the IDs in use. The ID of a removed node cannot be reused.`,
   not_a_learner: `${members} the voters and learners.`,
@@ -276,7 +277,7 @@ function outcomeHint(command: Command): string {
 
 /** Prints Commander's error text in our format. */
 export function reportUsage(text: string, command: Command, advice?: string): void {
-  const plain = withoutValues(text)
+  const plain = withoutArgumentValues(text)
     .replace(/^error: /, "")
     .trim();
   reportFailure(new UsageError(plain.charAt(0).toUpperCase() + plain.slice(1)), command, advice);

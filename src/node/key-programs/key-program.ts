@@ -2,7 +2,7 @@
 // crypto/key-command.ts, and HTTP requests with a deadline and a bounded response.
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
 import { Argument, CommanderError, type Command } from "commander";
-import { withoutValues } from "../../base/usage-text.ts";
+import { withoutArgumentValues } from "../../base/usage-text.ts";
 import {
   failureOf,
   readAtMost,
@@ -41,7 +41,7 @@ export async function runKeyProgram(
     .exitOverride()
     .configureOutput({
       outputError: (message, write) => {
-        write(withoutValues(message));
+        write(withoutArgumentValues(message));
       },
     })
     .action(async (action: "wrap" | "unwrap") => {
