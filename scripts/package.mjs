@@ -27,7 +27,7 @@ const output = resolve(process.env["INIT_CWD"] ?? ".", process.argv[2] ?? resolv
 /** The bundles load these from node_modules (bundle-programs.mjs). */
 const externalPackages = ["level", "tweetnacl"];
 
-/** If Node.js is installed without its licence, the build uses our copy for that major version. */
+/** The last candidate is our own copy, for a Node.js that is installed without its licence. */
 const nodeLicence = ["LICENSE", "share/doc/nodejs/LICENSE", "share/doc/node/LICENSE"]
   .map((path) => join(dirname(process.execPath), "..", path))
   .concat(`scripts/licenses/node-${parseInt(process.versions.node)}.txt`)

@@ -147,8 +147,8 @@ class Converter implements ParsedYaml {
       return { kind: "scalar", offset: near, text: "", value: null, anchor: undefined };
     }
     const [offset, end] = node.range ?? [near, near];
-    // The package builds a quoted string letter by letter; a copy is far smaller.
-    // `structuredClone` would return the same string.
+    // The package builds a quoted string letter by letter, and a flat copy is far smaller. The
+    // round trip through JSON makes that copy; `structuredClone` does not copy a string.
     const text = JSON.parse(JSON.stringify(node.source ?? "")) as string;
     if (isAlias(node)) return { kind: "alias", offset, text, value: null, anchor: undefined };
     if (node.tag === "!") throw this.#unknownTag(offset);

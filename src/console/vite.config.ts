@@ -22,7 +22,7 @@ const precompress: Plugin = {
   },
 };
 
-/** Cloudscape's style sheet embeds eight large fonts. No page has light or heavy italics. */
+/** Removes Cloudscape's two large italic fonts of weights 300 and 800, which no page uses. */
 const withoutUnusedFonts: Plugin = {
   name: "without-unused-fonts",
   enforce: "pre",

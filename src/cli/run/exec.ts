@@ -6,11 +6,11 @@ import { attempt } from "../core/attempt.ts";
 import { keepOutputBlocking } from "./processes.ts";
 
 /**
- * Some releases of Node.js abort if `execve` fails, and the core dump would contain the secrets.
- * So we execute `env`, which starts the program and reports any failure. The arguments and
- * variables may take half of the size that Linux usually accepts.
+ * Node.js may abort if `execve` fails, and the core dump would contain the secrets. So we execute
+ * `env`, which starts the program and reports any failure.
  */
 const env = "/usr/bin/env";
+/** This is half of Linux's usual limit on arguments and variables, so `execve` accepts them. */
 const maxBytes = 1024 * 1024;
 
 /** Returns only if the program has to be started as a child process. */

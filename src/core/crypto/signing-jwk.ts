@@ -43,7 +43,7 @@ function isForVerifying(key: JWK | null): key is JWK {
   return Array.isArray(operations) && operations.includes("verify");
 }
 
-/** Node.js rejects a key for fields that do not concern its public part, such as `"d": null`. */
+/** Only these fields go to `createPublicKey`, which would reject a key with `"d": null`. */
 const publicFields: ReadonlySet<string> = new Set(["kty", "crv", "x", "y", "n", "e"]);
 
 function strongPublicKey(published: JWK): JWK | undefined {

@@ -117,7 +117,7 @@ export function variablesOf(folders: readonly Folder[]): ReadonlyMap<string, Var
       const rivals = isOwn ? [] : covered.filter((each) => each.prefix === prefix);
       const value = home.definition ? origin.value : valueSeenFrom(home.prefix, origin);
       const variable = { name, prefix, secret, isOwn, value, covered, rivals };
-      variables.set(name, key === undefined ? variable : Object.assign(variable, { key }));
+      variables.set(name, key === undefined ? variable : { ...variable, key });
     }
   }
   return new Map([...variables].sort(([one], [other]) => (one < other ? -1 : 1)));

@@ -110,8 +110,8 @@ async function connected(
       password: login.password,
       ...(login.dbname !== undefined && { database: login.dbname }),
       ...(login.tls === "verified" && { ssl: tls }),
-      // Without TLS, MySQL's login fetches the server's public key, which an impostor could
-      // replace. A secret with `"ssl": false` already allows an unverified server.
+      // Without TLS, the login encrypts the password with a public key that the server sends
+      // unverified. Only `"ssl": false` allows that, which already gives up verifying the server.
       allowPublicKeyRetrieval: login.tls === "off",
       stream,
       flags: ["-LOCAL_FILES", "CAN_HANDLE_EXPIRED_PASSWORDS"],

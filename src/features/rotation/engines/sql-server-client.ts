@@ -68,7 +68,7 @@ export async function openSqlServer(login: Login, signal: AbortSignal): Promise<
     await connected(connection);
   } catch (error) {
     await close();
-    // The driver's own message advises a setting that a secret does not have.
+    // The driver's message says to set `encrypt` to false, but the secret's field is `ssl`.
     const isDeclined = login.tls === "verified" && (error as { code?: string }).code === "EENCRYPT";
     throw isDeclined ? withoutTls(login) : failure(error, []);
   }

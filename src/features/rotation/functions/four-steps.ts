@@ -139,7 +139,10 @@ async function moveCurrentLabel({ secrets, clientRequestToken }: RotationCall): 
   });
 }
 
-/** Gives `work` a signal that aborts with `signal` or after `limitMs`. */
+/**
+ * Gives `work` a signal that aborts with `signal` or after `limitMs`. Unlike `AbortSignal.timeout`,
+ * it leaves no timer behind, and never aborts once `work` has finished.
+ */
 export async function withinLimit<Reply>(
   signal: AbortSignal,
   limitMs: number,
