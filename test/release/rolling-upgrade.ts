@@ -141,8 +141,10 @@ function upgradeFrom(version: Version): void {
         return copy?.secretString === value;
       });
     }
-    for (const { id, lastExit } of await fleet.nodes()) {
-      assert.equal(lastExit, null, `${id} crashed`);
+    for (const node of await fleet.nodes()) {
+      const log = readFileSync(nodePlaces(home.path, node.region, node.id).log, "utf8");
+      const fatalLines = log.split("\n").filter((line) => line.includes('"level":60'));
+      assert.equal(node.lastExit, null, [`${node.id} crashed`, ...fatalLines].join("\n"));
     }
     console.log(`      ${load.written.size * 3} requests, none failed`);
   }
