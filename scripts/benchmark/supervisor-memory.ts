@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { ownMemory } from "./processor-time.ts";
 
-/** By then V8 has released the garbage of the start. */
-const settleMs = 20_000;
+/** V8 begins to release the garbage of the start after 30 seconds. */
+const settleMs = 45_000;
 
 /** In MiB, without mapped files. */
 export async function supervisorMemory(home: string): Promise<number> {
