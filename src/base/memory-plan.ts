@@ -23,7 +23,7 @@ export function memoryPlan(memoryMiB: number = memorySetting.default): MemoryPla
     partOfMemory(divisor, maxMiB) * 2 ** 20;
   return {
     // With 8 MiB instead of 16, a node would save about 15 MiB, but scavenge twice as often, and a
-    // read would take up to a tenth more CPU time.
+    // read would take up to a tenth more CPU time. `--no-maglev` saves as much, at the same cost.
     semiSpaceMiB: partOfMemory(32, 32),
     // The default is 57%. With 43%, a node would save about 5 MiB under writes, but it would run
     // twice as many full collections.
