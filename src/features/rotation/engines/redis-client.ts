@@ -1,7 +1,12 @@
 // Connections to the nodes of a Redis or Valkey deployment: primaries, replicas and cluster
 // members. Redis does not replicate users, so each node must be changed separately.
 import { lookup } from "node:dns/promises";
-import { checkServerIdentity, type PeerCertificate } from "node:tls";
+import {
+  checkServerIdentity,
+  createSecureContext,
+  type PeerCertificate,
+  type SecureContext,
+} from "node:tls";
 import { addressFrom, trustOf, type Address, type Login } from "../functions/login.ts";
 import { ignoreLasting, misconfigured, RotationError } from "../functions/rotation-function.ts";
 import { failureFrom, type Meaning } from "../functions/target-failure.ts";
@@ -19,7 +24,7 @@ export interface RedisLogin extends Login {
 }
 
 export async function openRedis(login: RedisLogin, signal: AbortSignal): Promise<RedisClient> {
-  const { createClient, ConnectionTimeoutError } = await import("@redis/client");
+  const { RedisClient: Driver, ConnectionTimeoutError } = await import("@redis/client");
   const context = { login, secrets: [login.password], failureOf };
   const { host, port, username, password, certificateNames = [host] } = login;
   const place = { host, port, connectTimeout: connectLimitMs, reconnectStrategy: false } as const;
@@ -27,17 +32,25 @@ export async function openRedis(login: RedisLogin, signal: AbortSignal): Promise
     const errors = certificateNames.map((name) => checkServerIdentity(name, certificate));
     return errors.includes(undefined) ? undefined : errors[0];
   };
-  const tls = { ...trustOf(login), tls: true, checkServerIdentity: checkNames } as const;
-  const client = createClient({
+  const tls = { tls: true, checkServerIdentity: checkNames } as const;
+  // The driver's `createClient` builds a class of 2 MiB for each connection, and `factory` reuses
+  // one. The client reads the protocol from its own options, although their type omits it.
+  const protocol = { RESP: 2 } as const;
+  const client = Driver.factory(protocol)({
+    ...protocol,
     username,
     password,
-    RESP: 2,
     disableClientInfo: true,
     maintNotifications: "disabled",
     socket:
       login.tls === "off"
         ? { ...place, signal }
-        : { ...place, ...tls, socket: await connectTo(login, signal) },
+        : {
+            ...place,
+            ...tls,
+            secureContext: secureContextOf(login),
+            socket: await connectTo(login, signal),
+          },
   });
   // A command in flight reports a lost connection to its own caller.
   client.on("error", () => undefined);
@@ -65,6 +78,15 @@ export async function openRedis(login: RedisLogin, signal: AbortSignal): Promise
       client.destroy();
     },
   };
+}
+
+let trusted: { readonly ca: string; readonly context: SecureContext } | undefined;
+
+/** A session has a connection to every node. They share this, since a system's CAs take 1 MiB. */
+function secureContextOf(login: Login): SecureContext {
+  const { ca } = trustOf(login);
+  if (trusted?.ca !== ca) trusted = { ca, context: createSecureContext({ ca }) };
+  return trusted.context;
 }
 
 const passing =

@@ -6,7 +6,7 @@ import { sharedMonotonicMs } from "../../../base/clock.ts";
 import { compiledProgram } from "../../../base/package-folder.ts";
 import type { Session, TimedOrder } from "../strategies/database-engine.ts";
 import { RotationError } from "../functions/rotation-function.ts";
-import type { TargetResponse, TargetOrder } from "./target-process.ts";
+import type { TargetOrder, TargetOutcome, TargetResponse } from "./target-process.ts";
 import type { Login } from "../functions/login.ts";
 
 interface Engine<Opened> {
@@ -36,7 +36,10 @@ export function serveTarget<Opened extends Session>(
   };
   process.on("message", (order: TargetOrder) => {
     // An unexpected error from a driver ends the process, as an unhandled rejection.
-    void responseTo(carryOut(order)).then((response) => process.send?.(response));
+    void outcomeOf(carryOut(order)).then((outcome) => {
+      const response: TargetResponse = { ...outcome, residentBytes: process.memoryUsage.rss() };
+      return process.send?.(response);
+    });
   });
 }
 
@@ -51,7 +54,7 @@ function isolate(): void {
   });
 }
 
-async function responseTo(work: Promise<unknown>): Promise<TargetResponse> {
+async function outcomeOf(work: Promise<unknown>): Promise<TargetOutcome> {
   try {
     return { result: await work };
   } catch (error) {

@@ -28,7 +28,7 @@ export type TargetOrder =
   | { readonly kind: "setPassword" | "tryPassword"; readonly change: PasswordChange }
   | { readonly kind: "setTwin" | "tryTwin"; readonly change: TwinChange };
 
-export type TargetResponse =
+export type TargetOutcome =
   /** What the session's method returned. */
   | { readonly result: unknown }
   | {
@@ -37,11 +37,18 @@ export type TargetResponse =
       readonly obstacle: LoginObstacle | undefined;
     };
 
+export type TargetResponse = TargetOutcome & { readonly residentBytes: number };
+
 const rotationProgram = compiledProgram("features/rotation/engines/target-process-main");
 
 /** How long an idle process is kept: steps follow each other closely, and startup is costly. */
 const restMs = 5_000;
 const maxIdleProcesses = 8;
+/**
+ * A larger process gets no further session. V8 does not count native memory, such as that of TLS,
+ * and so collects it late. What earlier sessions left could get the process killed in a later one.
+ */
+const maxReusedBytes = 160 * 1024 * 1024;
 
 /** Idle processes, longest idle first. */
 const resting = new Set<TargetProcess>();
@@ -122,6 +129,7 @@ class TargetProcess {
   #pending: PendingOrder | undefined;
   /** Why the process ended, once it has. */
   #problem: RotationError | undefined;
+  #residentBytes = 0;
   #stopResting: () => void = () => undefined;
   #leaveStep: () => void = () => undefined;
 
@@ -163,6 +171,10 @@ class TargetProcess {
   rest(): void {
     this.#leaveStep();
     if (this.#problem !== undefined) return;
+    if (this.#residentBytes > maxReusedBytes) {
+      this.end();
+      return;
+    }
     this.#child.unref();
     this.#child.channel?.unref();
     const idleTimer = setTimeout(() => {
@@ -200,6 +212,7 @@ class TargetProcess {
   #receive(response: TargetResponse): void {
     const pending = this.#pending;
     this.#pending = undefined;
+    this.#residentBytes = response.residentBytes;
     if ("failure" in response) {
       pending?.reject(new RotationError(response.failure, response.problem, response.obstacle));
     } else pending?.resolve(response.result);

@@ -1,11 +1,14 @@
 // Redis as people run it: with replicas, as a cluster, and with files that cannot be written.
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { connect } from "node:net";
+import { rootCertificates } from "node:tls";
 import { afterEach, describe, it, type Context } from "mocha";
 import { createClient } from "@redis/client";
 import { freePort } from "../../../support/private-server.ts";
 import { redisServer, type RedisServer } from "../../../support/redis-server.ts";
 import { RotatedSecret, type Credential } from "./rotated-secret.ts";
+import { target } from "./scripted-target.ts";
 import { until } from "../../../support/waiting.ts";
 
 const app = { username: "app", password: "first" };
@@ -114,6 +117,38 @@ describe("a Redis deployment", () => {
     await secret.checkAndRotate();
 
     for (const server of started) await run(server, secret.valueAt("AWSCURRENT"), "PING");
+  });
+
+  it("is rotated with the most nodes allowed, and as many CAs as a system has", async function () {
+    const server = await node(this);
+    const { host, port, sslrootcert: own } = server.place;
+    // Each of these addresses leads to the one server.
+    await using others = new AsyncDisposableStack();
+    const nodes = [];
+    while (nodes.length < 255) {
+      const other = await target((socket) => {
+        const onward = connect({ host, port, noDelay: true }).on("error", () => socket.destroy());
+        socket.setNoDelay().pipe(onward).pipe(socket);
+      });
+      nodes.push(`${host}:${others.use(other).port}`);
+    }
+    const place = { ...server.place, nodes, sslrootcert: [own, ...rootCertificates].join("\n") };
+    const secret = secretAt({ ...server, place }, "single-user");
+
+    await secret.checkAndRotate();
+
+    await run(server, secret.valueAt("AWSCURRENT"), "PING");
+  });
+
+  it("is not trusted because another secret names its CA", async function () {
+    const server = await node(this);
+    const place = { ...server.place, sslrootcert: rootCertificates[0] ?? "" };
+
+    assert.equal(await secretAt(server, "single-user").problem(), undefined);
+    assert.match(
+      (await secretAt({ ...server, place }, "single-user").problem()) ?? "",
+      /certificate/,
+    );
   });
 
   it("names a replica that cannot be changed, and changes no node", async function () {
