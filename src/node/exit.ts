@@ -39,7 +39,7 @@ export type NodeHistory = "new" | "initialized";
 export function exitCodeFor(error: unknown, history: NodeHistory = "new"): number {
   if (error instanceof CorruptionError) return exitCodes.corrupt;
   if (isOfDisk(error)) return exitCodes.storage;
-  if (error instanceof TemporaryFailure) return exitCodes.temporary;
+  if (error instanceof TemporaryFailure || isOfListening(error)) return exitCodes.temporary;
   if (error instanceof NodeRemovedError || error instanceof NodeAbandonedError) {
     return exitCodes.removed;
   }
@@ -52,6 +52,11 @@ export function exitCodeFor(error: unknown, history: NodeHistory = "new"): numbe
   return history === "initialized" && isOfSystemCall(error)
     ? exitCodes.temporary
     : exitCodes.configuration;
+}
+
+/** A start tries its ports first, but another process can take one while the node joins. */
+function isOfListening(error: unknown): boolean {
+  return error instanceof Error && "syscall" in error && error.syscall === "listen";
 }
 
 /**

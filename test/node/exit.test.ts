@@ -1,5 +1,7 @@
 import { ConfigurationError } from "../../src/base/configuration-error.ts";
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer, type AddressInfo } from "node:net";
 import { describe, it } from "mocha";
 import { CorruptionError } from "../../src/core/storage/codecs/corruption.ts";
 import { DiskError } from "../../src/core/storage/leveldb/database.ts";
@@ -27,6 +29,16 @@ describe("the exit code of a node", () => {
     assert.equal(exitCodeFor(unreadable, "initialized"), 75);
     assert.equal(exitCodeFor(unreadable, "new"), 78);
     assert.equal(exitCodeFor(new ConfigurationError("An unknown key"), "initialized"), 78);
+  });
+
+  it("has it started again when a port was taken after the checks of its start", async () => {
+    await using other = createServer().listen(0, "127.0.0.1");
+    await once(other, "listening");
+    const { port } = other.address() as AddressInfo;
+
+    const [taken] = (await once(createServer().listen(port, "127.0.0.1"), "error")) as [Error];
+
+    assert.equal(exitCodeFor(taken), 75);
   });
 
   it("has a person come for what no other try can mend", () => {
