@@ -19,7 +19,7 @@ export const usage = `Usage: npm run bench -- [options]
 Starts a region of three nodes, measures it, and prints a table and its conditions.
 Where Vault and etcd are installed, three nodes of each take turns with ours.
 
-  --quick         about a minute, instead of the full run
+  --quick         about a minute, instead of the full run; our rates are lower, as nodes warm up less
   --vault         only the runs against Vault, in about ten minutes
     --only REGEX  only the loads of environments and keys that match, such as env-cpu or keys
   --front-end F   serves gRPC with F: grpc-js, or lean
