@@ -54,7 +54,7 @@ export function exitCodeFor(error: unknown, history: NodeHistory = "new"): numbe
     : exitCodes.configuration;
 }
 
-/** A start tries its ports first, but another process can take one while the node joins. */
+/** A node checks its ports at startup, but another process can take a port before it listens. */
 function isOfListening(error: unknown): boolean {
   return error instanceof Error && "syscall" in error && error.syscall === "listen";
 }

@@ -33,8 +33,8 @@ export async function openRedis(login: RedisLogin, signal: AbortSignal): Promise
     return errors.includes(undefined) ? undefined : errors[0];
   };
   const tls = { tls: true, checkServerIdentity: checkNames } as const;
-  // The driver's `createClient` builds a class of 2 MiB for each connection, and `factory` reuses
-  // one. The client reads the protocol from its own options, although their type omits it.
+  // The driver's `createClient` builds a class of 2 MiB for each connection, while `factory`
+  // reuses its class. The client needs `RESP` too, although the type of its options omits that key.
   const protocol = { RESP: 2 } as const;
   const client = Driver.factory(protocol)({
     ...protocol,
@@ -82,8 +82,8 @@ export async function openRedis(login: RedisLogin, signal: AbortSignal): Promise
 
 let trusted: { readonly ca: string; readonly context: SecureContext } | undefined;
 
-/** A session has a connection to every node. They share this, since a system's CAs take 1 MiB. */
-function secureContextOf(login: Login): SecureContext {
+/** Connections that trust the same CAs share a TLS context, which can take 1 MiB. */
+export function secureContextOf(login: Login): SecureContext {
   const { ca } = trustOf(login);
   if (trusted?.ca !== ca) trusted = { ca, context: createSecureContext({ ca }) };
   return trusted.context;

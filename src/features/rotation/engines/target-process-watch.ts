@@ -4,7 +4,7 @@ import { constants, getPriority, setPriority } from "node:os";
 import { workerData } from "node:worker_threads";
 
 const pollMs = 100;
-/** Drivers normally use about half of this. */
+/** An ordinary driver process uses about half of this limit. */
 const maxMemoryBytes = 256 * 1024 * 1024;
 /** Several times the CPU time of loading a driver and of an ordinary session. */
 const ordinaryMicroseconds = 3_000_000;

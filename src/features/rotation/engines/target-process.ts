@@ -45,8 +45,8 @@ const rotationProgram = compiledProgram("features/rotation/engines/target-proces
 const restMs = 5_000;
 const maxIdleProcesses = 8;
 /**
- * A larger process gets no further session. V8 does not count native memory, such as that of TLS,
- * and so collects it late. What earlier sessions left could get the process killed in a later one.
+ * A process above this size gets no further session. V8 frees native memory, such as TLS contexts,
+ * late, so the garbage of earlier sessions could make the watchdog kill an ordinary session.
  */
 const maxReusedBytes = 160 * 1024 * 1024;
 

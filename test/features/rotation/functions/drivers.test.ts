@@ -1,21 +1,15 @@
 // Where our clients depart from their drivers' defaults. The second tier has the real servers.
 import assert from "node:assert/strict";
+import { rootCertificates } from "node:tls";
 import { describe, it } from "mocha";
 // What it loads puts helpers among the globals: before the tests, so that none is blamed for them.
 import "tedious";
 import { openMysql } from "../../../../src/features/rotation/engines/mysql-client.ts";
+import { secureContextOf } from "../../../../src/features/rotation/engines/redis-client.ts";
 import { openSqlServer } from "../../../../src/features/rotation/engines/sql-server-client.ts";
 import { tdsServer } from "../../../support/tds-server.ts";
-import { mysqlGreeting, mysqlOk, mysqlPacket, target } from "./scripted-target.ts";
+import { login, mysqlGreeting, mysqlOk, mysqlPacket, target } from "./scripted-target.ts";
 
-const login = {
-  host: "127.0.0.1",
-  username: "app",
-  password: "first",
-  dbname: undefined,
-  tls: "off",
-  authority: undefined,
-} as const;
 const { signal } = new AbortController();
 
 describe("the MySQL client", () => {
@@ -54,6 +48,16 @@ describe("the MySQL client", () => {
 
     const keyRequest = mysqlPacket(3, [2]).toString("latin1");
     assert.equal(server.heard().slice(-keyRequest.length), keyRequest);
+  });
+});
+
+describe("the Redis client", () => {
+  it("shares a TLS context only between logins that trust the same CA", () => {
+    const [one, other] = rootCertificates;
+    const context = secureContextOf({ ...login, authority: one });
+
+    assert.equal(secureContextOf({ ...login, port: 2, authority: one }), context);
+    assert.notEqual(secureContextOf({ ...login, authority: other }), context);
   });
 });
 

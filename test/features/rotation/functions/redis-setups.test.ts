@@ -140,7 +140,7 @@ describe("a Redis deployment", () => {
     await run(server, secret.valueAt("AWSCURRENT"), "PING");
   });
 
-  it("is not trusted because another secret names its CA", async function () {
+  it("is rejected under the wrong CA, also after a secret with the right CA was used", async function () {
     const server = await node(this);
     const place = { ...server.place, sslrootcert: rootCertificates[0] ?? "" };
 

@@ -2,6 +2,17 @@
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 
+/** A test that connects sets the port. */
+export const login = {
+  host: "127.0.0.1",
+  port: 1,
+  username: "app",
+  password: "first",
+  dbname: undefined,
+  tls: "off",
+  authority: undefined,
+} as const;
+
 interface Target extends AsyncDisposable {
   readonly port: number;
   /** Everything it was told. */

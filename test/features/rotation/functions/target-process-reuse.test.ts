@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { describe, it } from "mocha";
 import { openInProcess } from "../../../../src/features/rotation/api.ts";
 import { temporaryFolder } from "../../../support/temporary-folder.ts";
+import { login } from "./scripted-target.ts";
 
 const server = import.meta.resolve("../../../../src/features/rotation/engines/serve-target.js");
 
@@ -17,16 +18,6 @@ const driver = `
   };
   const open = async () => ({ [Symbol.asyncDispose]: async () => undefined });
   serveTarget(new Map([["growing", { open }]]), () => ({ growTo }));`;
-
-const login = {
-  host: "127.0.0.1",
-  port: 1,
-  username: "app",
-  password: "first",
-  dbname: undefined,
-  tls: "off",
-  authority: undefined,
-} as const;
 
 describe("the process of a rotation target", () => {
   it("serves the next session too, unless earlier ones have used up its memory", async () => {
