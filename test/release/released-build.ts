@@ -16,6 +16,7 @@ export const releases = {
   "0.6.0": { commit: "7b727148", featureLevel: 16 },
   "0.7.0": { commit: "6021b6e1", featureLevel: 17 },
   "0.8.0": { commit: "27f3af86", featureLevel: 18 },
+  "0.9.0": { commit: "f51cfb6d", featureLevel: 19 },
 } as const;
 
 export type Version = keyof typeof releases;
