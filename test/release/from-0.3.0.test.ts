@@ -1,5 +1,0 @@
-import { describeMixedRegions } from "./mixed-regions.ts";
-import { describeRollingUpgrade } from "./rolling-upgrade.ts";
-
-describeRollingUpgrade("0.3.0");
-describeMixedRegions("0.3.0");

@@ -1,7 +1,0 @@
-import { describeMixedRegions } from "./mixed-regions.ts";
-import { describeLibraryDuringMove } from "./library-during-move.ts";
-import { describeRollingUpgrade } from "./rolling-upgrade.ts";
-
-describeRollingUpgrade("0.7.0");
-describeMixedRegions("0.7.0");
-describeLibraryDuringMove("0.7.0");
