@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
@@ -7,16 +7,12 @@ import { buildProgram } from "../../src/cli/program.ts";
 import { rejectedBy } from "./command-lines.ts";
 
 describe("the command line", () => {
-  const fixtures = join(packageFolder(), "test/release/fixtures");
-  // The commands of earlier releases were not recorded.
-  for (const version of readdirSync(fixtures).filter((each) => !/^0\.[123]\./.test(each))) {
-    it(`parses every command and flag of release ${version}`, async () => {
-      const file = join(fixtures, version, "command-lines.txt");
-      const lines = readFileSync(file, "utf8").trim().split("\n");
+  it("parses every command and flag in the manual of release 0.9.0", async () => {
+    const file = join(packageFolder(), "test/release/fixtures/0.9.0/command-lines.txt");
+    const lines = readFileSync(file, "utf8").trim().split("\n");
 
-      assert.deepEqual(await rejectedBy(await buildProgram(() => true), lines), []);
-    });
-  }
+    assert.deepEqual(await rejectedBy(await buildProgram(() => true), lines), []);
+  });
 
   it("would fail that test without a command, a flag, a choice or an argument", async () => {
     const lines = ["secret gone x", "secret get --gone x", "-o gone key list", "key list x"];

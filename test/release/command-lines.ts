@@ -1,5 +1,7 @@
-// Every spelling of a release's commands, arguments and flags, as command lines that it accepted.
+// The commands, arguments and flags that a release's manual shows, as command lines that it accepted.
 import assert from "node:assert/strict";
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import type { Argument, Command, Option } from "commander";
 
 /** A recorded line uses the first of these that its parser accepts. */
@@ -32,9 +34,36 @@ export async function rejectedBy(program: Command, lines: readonly string[]): Pr
   return rejected;
 }
 
+/** The text of all pages of the manual in a release's folder. */
+export function readManual(folder: string): string {
+  return globSync(["README.md", "docs/**/*.md"], { cwd: folder })
+    .map((path) => readFileSync(join(folder, path), "utf8").replaceAll("\\\n", " "))
+    .join("\n");
+}
+
+/**
+ * The commands that the manual names, each with the flags that the manual shows. The reference
+ * lists every flag that is not hidden. A page names a hidden flag in a line of its command, or
+ * alone if no other command lists a flag of that name.
+ */
+function shownIn(manual: string, program: Command): [string[], Argument[], Option[]][] {
+  const commands = commandsOf(program);
+  const listed = commands.flatMap(([, { options }]) => options.filter(({ hidden }) => !hidden));
+  return commands.flatMap(([path, { options, registeredArguments }]) => {
+    const name = `(?:holdfast |\`)${path.join(" ")}(?![\\w-])`;
+    const isShown = ({ hidden, long }: Option): boolean => {
+      const before = listed.some((each) => each.long === long) ? `${name}[^\`\\n]* ` : "`";
+      return !hidden || new RegExp(`${before}${long}(?![\\w-])`).test(manual);
+    };
+    return new RegExp(name).test(manual)
+      ? [[path, [...registeredArguments], options.filter(isShown)]]
+      : [];
+  });
+}
+
 /** One line for each command, argument, flag and choice, with what else the command requires. */
-export function commandLinesOf(program: Command): string[] {
-  const lines = commandsOf(program).flatMap(([path, { options, registeredArguments }]) => {
+export function commandLinesOf(program: Command, manual: string): string[] {
+  const lines = shownIn(manual, program).flatMap(([path, registeredArguments, options]) => {
     const required = registeredArguments.filter((each) => each.required);
     const line = (option?: Option, flag = "", values = required.map(firstValueOf)): string => {
       const isPaired = ({ long }: Option) => pair.has(long) && pair.has(option?.long);

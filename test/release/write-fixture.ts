@@ -28,7 +28,7 @@ import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import type { loadConfiguration } from "../../src/node/config/config.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { writeAccessContents } from "./access-contents.ts";
-import { commandLinesOf, rejectedBy } from "./command-lines.ts";
+import { commandLinesOf, readManual, rejectedBy } from "./command-lines.ts";
 import { saveFile, saveFixture } from "./copy-fixture.ts";
 import { startNode, startNodeForProvider } from "./initialized-node.ts";
 import {
@@ -195,7 +195,6 @@ async function writeNodeWithTeam(): Promise<object> {
 }
 
 async function writeNodeAfterDisasters(): Promise<object> {
-  await writeCommandLines();
   const days = 40;
   const clock = new EarlierClock(home, Date.now() - days * 86_400_000);
   clock.setBack();
@@ -231,7 +230,6 @@ async function writeNodeAfterDisasters(): Promise<object> {
 }
 
 async function writeNodeWithProject(): Promise<object> {
-  await writeCommandLines();
   const init = ["init", "--region", primaryRegion, "--advertise", "127.0.210.1"];
   // The join tokens have expired whenever the tests run.
   const clock = new EarlierClock(home, Date.now() - 3 * 86_400_000);
@@ -276,7 +274,7 @@ async function writeCommandLines(): Promise<void> {
   const module = pathToFileURL(join(released.folder, "dist/src/cli/program.js")).href;
   const own = (await import(module)) as { readonly buildProgram: typeof buildProgram };
   const program = await own.buildProgram(() => true);
-  const lines = commandLinesOf(program);
+  const lines = commandLinesOf(program, readManual(released.folder));
   assert.deepEqual(await rejectedBy(program, lines), []);
   keep("command-lines.txt", `${lines.join("\n")}\n`);
 }
