@@ -19,6 +19,7 @@ describe("holdfast access", () => {
     folder = await temporaryFolder();
     bench = await CommandBench.open(async (operation, request, { onDenied }) => {
       if (operation === "TestAccess") return decide(request);
+      if (operation === "ExplainDecision") return { reasons: ["No policy allows it."] };
       onDenied?.("n1/0000000000000007");
       throw refuseCall("kms_access_denied", {});
     });
@@ -60,6 +61,16 @@ describe("holdfast access", () => {
     assert.match(
       stderr,
       /^Access denied\. .*\nAccess to KMS is not allowed\. Run "holdfast access explain n1\/0{15}7"/,
+    );
+  });
+
+  it("explain asks only the given endpoint, because a member's own address may be unreachable", async () => {
+    const { stdout, stderr, exitCode } = await bench.holdfast("access explain n2/0000000000000007");
+
+    assert.deepEqual([stdout, stderr, exitCode], ["No policy allows it.\n", "", 0]);
+    assert.deepEqual(
+      bench.requests.map(([operation]) => operation),
+      ["ExplainDecision"],
     );
   });
 

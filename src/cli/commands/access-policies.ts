@@ -5,7 +5,7 @@ import { oneLine } from "../../base/terminal.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { collectTag, command, group, type KeyValue } from "../core/command.ts";
-import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
+import { allPages } from "../core/connection.ts";
 import { unlessDenied, UsageError } from "../core/errors.ts";
 import { inFile, printWarnings, readText } from "../core/input.ts";
 import { printWarning, reply } from "../core/output.ts";
@@ -109,16 +109,8 @@ export const policyCommands = [
 
   command("access explain", "explain why a request was denied", "us-east-1-n2/4f9c2a61b7d0e358")
     .argument("<decision>", "the decision ID in the error message")
-    .call(async (client, decisionId: string, _options: object, self: Command) => {
-      // A node of 0.1.0 explains only its own decisions.
-      const [nodeId = ""] = decisionId.split("/");
-      const { members } = await client.clusterStatus();
-      const address = members.find((member) => member.nodeId === nodeId)?.grpcAddress;
-      if (address === undefined) {
-        throw new UsageError(`Cannot query ${nodeId}: the region has no such member`);
-      }
-      using node = await connect({ ...clientOptionsOf(self), endpoints: [address] });
-      const message = await node.explainDecision({ decisionId });
+    .call(async (client, decisionId: string) => {
+      const message = await client.explainDecision({ decisionId });
       return reply("ExplainDecisionResponse", message, message.reasons.map(oneLine).join("\n"));
     }),
 
