@@ -9,19 +9,17 @@
 // The chunks are CommonJS, because the loader gives their cache to `vm.Script`, which cannot
 // compile an ES module. So a program cannot use top-level await.
 import { execFile } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { build } from "rolldown";
 import { transform } from "esbuild";
+import { nodeOptionsFor } from "../src/contract/local/node-options.ts";
 
 const bundled = "dist/bundled";
 
-/** @type {typeof import("../src/contract/local/node-options.ts")} */
-const { nodeOptionsFor } = await import(
-  pathToFileURL("dist/src/contract/local/node-options.js").href
-);
+/** Like Node.js, this keeps `import { type A } from "a"` for its side effects. */
+export const asNodeStrips = { typescript: { onlyRemoveTypeImports: true } };
 
 /** Node.js takes several milliseconds to start its loader of ES modules, which this avoids. */
 const commandEntry = `#!/usr/bin/env node
@@ -38,9 +36,12 @@ const separateChunks = {
   node: [
     // Drivers need these two without the generated code.
     { name: "long", test: /node_modules.long\b/ },
-    { name: "bytes", test: /dist.src.base.bytes\.js/ },
+    { name: "bytes", test: /src.base.bytes\.ts/ },
     // The settings must run before the codecs, which read them while they load.
-    { name: "generated", test: /dist.src.generated.|protobuf-settings/ },
+    {
+      name: "generated",
+      test: new RegExp(`^${RegExp.escape(resolve("src/generated"))}|protobuf-settings`),
+    },
     { name: "parsers", test: /node_modules.(yaml|zod)\b/ },
     { name: "grpc", test: /node_modules.@grpc/ },
     { name: "telemetry", test: /node_modules.(pino|prom-client)\b/ },
@@ -55,12 +56,33 @@ export async function bundlePrograms() {
   cpSync("scripts/load-bundle.cjs", `${bundled}/load.cjs`);
   writeFileSync(`${bundled}/holdfast.cjs`, commandEntry, { mode: 0o755 });
   const inputs = await Promise.all([bundleGroup("cli", commandLine), bundleGroup("node", node)]);
+  await Promise.all([bundleLocalCluster(), copyEntryPoints()]);
+  return inputs.flat();
+}
+
+/** `npm stop` runs this build, so it works while the sources are broken. */
+async function bundleLocalCluster() {
   await build({
     ...inputOptions(),
-    input: "dist/cluster/local/supervisor-main.js",
+    input: "cluster/local/supervisor-main.ts",
     output: { file: "dist/supervisor.js", sourcemap: true, codeSplitting: false },
   });
-  return inputs.flat();
+  await build({
+    ...inputOptions(),
+    input: "cluster/local/command-main.ts",
+    external: /^[^./]/,
+    output: { file: "dist/cluster/local/command-main.js", codeSplitting: false },
+  });
+}
+
+/** Node.js strips no types below node_modules, so the package needs these as JavaScript. */
+async function copyEntryPoints() {
+  for (const source of globSync(["src/{cli,server}/main.ts", "src/node/key-programs/*-main.ts"])) {
+    const { code } = await transform(readFileSync(source), { loader: "ts" });
+    const file = join("dist", source.replace(/ts$/, "js"));
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, code, { mode: code.startsWith("#!") ? 0o755 : 0o644 });
+  }
 }
 
 /**
@@ -74,7 +96,7 @@ async function bundleGroup(group, programs) {
   const { output } = await build({
     ...inputOptions(),
     input: Object.fromEntries(
-      programs.map((program) => [program.replaceAll("/", "."), `dist/src/${program}.js`]),
+      programs.map((program) => [program.replaceAll("/", "."), `src/${program}.ts`]),
     ),
     preserveEntrySignatures: "allow-extension",
     output: {
@@ -125,7 +147,7 @@ function plainExports({ isEntry, isDynamicEntry, moduleIds, exports }) {
 
 /** @param {string} id */
 function isOurModule(id) {
-  return id.startsWith(resolve("dist"));
+  return id.startsWith(resolve("src"));
 }
 
 /**
@@ -169,6 +191,7 @@ function inputOptions() {
   return {
     platform: "node",
     tsconfig: false,
+    transform: asNodeStrips,
     // grpc-js needs proto-loader only for services that no program uses.
     external: (name, importer = "") =>
       ["level", "tweetnacl"].includes(name) ||
@@ -177,11 +200,10 @@ function inputOptions() {
     resolve: { alias: { "@grpc/proto-loader": resolve("node_modules/@grpc/proto-loader") } },
     // A program that needs one export of a feature's entrance must not load all the others.
     treeshake: {
-      moduleSideEffects: [{ test: /src.features.[\w-]+.api\.js$/, sideEffects: false }],
+      moduleSideEffects: [{ test: /src.features.[\w-]+.api\.ts$/, sideEffects: false }],
     },
     checks: { eval: false, bundlerTimings: false },
     plugins: [
-      withSourceMaps(),
       withoutAzure(),
       withoutYamlTracing(),
       withOwnProtoFiles(),
@@ -195,16 +217,16 @@ function inputOptions() {
 function findPrograms() {
   /** @type {Set<string>} */
   const programs = new Set();
-  for (const name of readdirSync("dist/src", { recursive: true, encoding: "utf8" })) {
-    if (!name.endsWith(".js") || name === join("base", "package-folder.js")) continue;
-    const code = readFileSync(join("dist/src", name), "utf8");
+  const exclude = ["src/{console,generated}", "src/base/package-folder.ts"];
+  for (const name of globSync("src/**/*.ts", { exclude }).sort()) {
+    const code = readFileSync(name, "utf8");
     if (
-      /compiledProgram\((?!")|import\.meta\.(dirname|filename|resolve)|\.js", import\.meta/.test(
+      /compiledProgram\((?!")|import\.meta\.(dirname|filename|resolve)|\.[jt]s", import\.meta/.test(
         code,
       )
     ) {
       throw new Error(
-        `src/${name} locates a file in a way that fails in the installed package. Use compiledProgram("folder/name") with a literal for a program, or packageFolder() for a data file.`,
+        `${name} locates a file in a way that fails in the installed package. Use compiledProgram("folder/name") with a literal for a program, or packageFolder() for a data file.`,
       );
     }
     for (const [, program = ""] of code.matchAll(/(?:"#bundled\/|compiledProgram\(")([^"]+)"/g)) {
@@ -212,24 +234,6 @@ function findPrograms() {
     }
   }
   return [...programs];
-}
-
-/**
- * Makes the bundles' source maps lead to the TypeScript files.
- *
- * @returns {import("rolldown").Plugin}
- */
-function withSourceMaps() {
-  return {
-    name: "source-maps",
-    load: {
-      filter: { id: [`${resolve("dist")}/**`] },
-      handler: (path) => ({
-        code: readFileSync(path, "utf8"),
-        map: existsSync(`${path}.map`) ? readFileSync(`${path}.map`, "utf8") : null,
-      }),
-    },
-  };
 }
 
 /**

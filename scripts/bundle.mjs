@@ -1,16 +1,17 @@
-// Builds what the package ships from the compiler's output in dist/src:
+// Builds what the package ships:
 //
 //   dist/bundled/   the programs (bundle-programs.mjs)
+//   dist/src/       the entry points that the manual names
 //   dist/client/    holdfast/client for CommonJS and ESM, with its types
 //
-// It also builds dist/supervisor.js, the local cluster's supervisor, which is not shipped.
+// It also builds the two programs of the local cluster, which are not shipped.
 //
 // The client imports the packages in `dependencies`, which npm installs. The programs bundle all
 // but `level` and `tweetnacl`. Licences of bundled packages go into dist/THIRD-PARTY-NOTICES.txt.
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { relative } from "node:path";
 import { build } from "rolldown";
-import { bundlePrograms } from "./bundle-programs.mjs";
+import { asNodeStrips, bundlePrograms } from "./bundle-programs.mjs";
 import { writeInstallerFiles } from "./installer-files.mjs";
 import { billOfMaterials, thirdPartyNotices } from "./third-party-notices.mjs";
 
@@ -19,7 +20,9 @@ const manifest = JSON.parse(readFileSync("package.json", "utf8"));
 /** sodium-native has 25 MB of binaries for 15 platforms. Others use the portable code. */
 const sodiumPlatforms = /^(linux-(x64|arm64)(-musl)?|darwin-arm64)$/;
 
-rmSync("dist/bundled", { recursive: true, force: true });
+for (const folder of ["bundled", "src", "cluster"]) {
+  rmSync(`dist/${folder}`, { recursive: true, force: true });
+}
 const inputs = (await Promise.all([bundlePrograms(), bundleClient(), bundleSodium()])).flat();
 const inConsole = JSON.parse(readFileSync("dist/console-packages.json", "utf8"));
 writeFileSync("dist/THIRD-PARTY-NOTICES.txt", thirdPartyNotices([...inputs, ...inConsole]));
@@ -38,7 +41,7 @@ async function bundleLibrary(input, file) {
     platform: "node",
     tsconfig: false,
     // An application's own bundler or test runner may fail to parse `using`.
-    transform: { target: "es2024" },
+    transform: { ...asNodeStrips, target: "es2024" },
     external: Object.keys(manifest.dependencies).map((name) => new RegExp(`^${name}(/|$)`)),
     output: {
       file,
@@ -54,7 +57,7 @@ async function bundleLibrary(input, file) {
 
 /** One CommonJS module behind both entry points, so that `instanceof` holds across them. */
 async function bundleClient() {
-  const files = await bundleLibrary("dist/src/client/client.js", "dist/client/client.cjs");
+  const files = await bundleLibrary("src/client/client.ts", "dist/client/client.cjs");
   writeFileSync("dist/client/client.js", 'export * from "./client.cjs";\n');
   // Declared as CommonJS, the types resolve from both module systems under `node16` too.
   mkdirSync("dist/client/types", { recursive: true });

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, watch } from "node:fs";
 import { availableParallelism } from "node:os";
 import { createInterface } from "node:readline";
-import { runNode, setUp } from "./setup.mjs";
+import { generate, install, runNode, setUp } from "./setup.mjs";
 import { belongingTo, budgetSeconds, secondsOf, select } from "./slow-selection.mjs";
 import { runStaticChecks } from "./static-checks.mjs";
 import { checkBudget, preparation } from "./test-budget.mjs";
@@ -25,8 +25,6 @@ import {
 
 const mocha = "node_modules/mocha/bin/mocha.js";
 
-const compiled = (/** @type {string} */ arg) =>
-  arg.replace(/^(?:.*\/)?(test\/.+)\.ts$/, "dist/$1.js");
 /** The limit on concurrent static checks and workers. With one job, Mocha would use no worker. */
 const jobs = Math.max(2, availableParallelism());
 const inParallel = ["--parallel", "--jobs", String(jobs)];
@@ -43,7 +41,7 @@ export async function testFirstTier(args) {
   if (setUp() !== 0) return conclude([{ name: "build", failures: 1 }]);
   if (args.join() === "--coverage") return measureCoverage();
   if (args.some((arg) => arg !== "--record")) {
-    const files = args.some((arg) => arg.endsWith(".js")) ? [] : tiers().all;
+    const files = args.some((arg) => arg.endsWith(".ts")) ? [] : tiers().all;
     return conclude([await runMocha("tests", [...args, ...files])]);
   }
   if (isFreshClone && args.includes("--record")) recordTimes({ [preparation]: process.uptime() });
@@ -133,19 +131,19 @@ async function measureCoverage() {
  */
 export function testFast(args) {
   if (setUp() !== 0) return 1;
-  const files = tiers().fast.map(compiled);
+  const files = tiers().fast;
   const options = [...inParallel, "--reporter", "dot"];
-  return runNode([mocha, "--enable-source-maps", ...options, ...files, ...args]);
+  return runNode([mocha, ...options, ...files, ...args]);
 }
 
 /**
- * `npm run test:file PATH… [-- --watch | --record] [mocha's flags]`, by source path. No type check.
- * It always runs the whole build, because a test in any folder may start a bundled program.
+ * `npm run test:file PATH… [-- --watch | --record] [mocha's flags]`, without a type check.
+ * Mocha builds what the tests need (build-on-demand.mjs).
  *
  * @param {string[]} args
  */
 export async function testFiles(args) {
-  if (!args.some((arg) => /\.[jt]s$/.test(arg))) {
+  if (!args.some((arg) => arg.endsWith(".ts"))) {
     console.error("Name a test file, such as: npm run test:file test/core/raft/election.test.ts");
     return 2;
   }
@@ -153,14 +151,14 @@ export async function testFiles(args) {
     if (args.some((arg) => arg.startsWith("-") && arg !== "--record")) return rejectRecording();
     return setUp() || conclude([await runMocha("tests", args)]);
   }
-  const mochaArgs = args.filter((arg) => arg !== "--watch").map(compiled);
+  const mochaArgs = args.filter((arg) => arg !== "--watch");
   if (args.includes("--watch")) return watchFiles(mochaArgs);
-  return setUp() || runNode([mocha, "--enable-source-maps", ...mochaArgs]);
+  return install() || runNode([mocha, ...mochaArgs]);
 }
 
-/** `npm run lint`. It builds first, because the source imports generated types. */
+/** `npm run lint`. The sources import generated types. */
 export async function lint() {
-  return setUp() || conclude([...(await runStaticChecks(jobs)), budget()]);
+  return install() || generate() || conclude([...(await runStaticChecks(jobs)), budget()]);
 }
 
 /**
@@ -210,7 +208,7 @@ async function runMocha(name, args, shown = "everything") {
   const strict = process.env["CI"] === "true" || isRecorded ? ["--forbid-pending"] : [];
   const begun = performance.now();
   const env = { ...process.env, TEST_TIMES_FILE: timesFile };
-  const mochaArgs = args.filter((arg) => arg !== "--record").map(compiled);
+  const mochaArgs = args.filter((arg) => arg !== "--record");
   const run = shown === "progress" ? runShowingProgress : runNode;
   const status = await run([mocha, ...reporter, ...strict, ...mochaArgs], env);
   const counts = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { passes: 0 };

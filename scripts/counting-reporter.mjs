@@ -2,10 +2,9 @@
 // does not exit after its last test has leaked a handle, and is terminated as a failure.
 // With `progress=FILES` it lists only failures, and how many files have ended.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, relative } from "node:path";
 import { setTimeout } from "node:timers";
 import Mocha from "mocha";
-import { withSourcePositions } from "./source-positions.mjs";
 
 const patienceMs = 30_000;
 
@@ -22,7 +21,6 @@ export default class CountingReporter extends Mocha.reporters.Base {
     /** @type {string[]} */
     const failed = [];
     runner.on("fail", (test, error) => {
-      if (typeof error.stack === "string") error.stack = withSourcePositions(error.stack);
       let failure = `${test.fullTitle().trim()}\n${String(error.stack ?? error.message)}`;
       // The stack of a crashed worker or of a timeout names no test file.
       const source = sourceOf(test.file ?? "");
@@ -72,7 +70,7 @@ function readTimes(path) {
 }
 
 function sourceOf(/** @type {string} */ file) {
-  return file.replace(/^.*dist\/(.*)\.js$/, "$1.ts");
+  return relative(".", file);
 }
 
 function printTimes(/** @type {Record<string, number>} */ seconds) {

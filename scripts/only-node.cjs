@@ -1,8 +1,7 @@
 // Loaded into the workers of the first tier, which must pass on a machine that has only Node.js. A
 // test that starts another installed program fails here too, where that program may be present.
 "use strict";
-const childProcess = require("node:child_process");
-const { syncBuiltinESMExports } = require("node:module");
+const { beforePrograms } = require("./before-programs.cjs");
 
 /** npm needs `sh` too. */
 function requireAvailable(/** @type {string} */ program) {
@@ -14,20 +13,4 @@ function requireAvailable(/** @type {string} */ program) {
   );
 }
 
-/** @param {object} owner @param {string} method */
-function guard(owner, method) {
-  const checked = new Proxy(Reflect.get(owner, method), {
-    apply(original, self, args) {
-      requireAvailable(args[0].file ?? args[0]);
-      return Reflect.apply(original, self, args);
-    },
-  });
-  Reflect.set(owner, method, checked);
-}
-
-guard(childProcess.ChildProcess.prototype, "spawn");
-guard(childProcess, "exec");
-guard(childProcess, "execSync");
-guard(childProcess, "spawnSync");
-guard(childProcess, "execFileSync");
-syncBuiltinESMExports();
+beforePrograms(requireAvailable);

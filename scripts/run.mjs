@@ -2,11 +2,12 @@
 // It runs before anything is installed, so it imports only Node's own modules.
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { isBuildInUse, runNode, setUp } from "./setup.mjs";
+import { pathToFileURL } from "node:url";
+import { cacheCompiledCode, isBuildInUse, runNode, setUp } from "./setup.mjs";
 
 const [command = "", ...args] = process.argv.slice(2);
 
-/** Commands that run one program of the build. */
+/** Commands that run one TypeScript program. */
 const programs = {
   bench: "scripts/benchmark",
   docs: "scripts/docs",
@@ -125,8 +126,8 @@ ${Object.keys(campaigns).join(", ")}.`;
 
 /** @param {string} path @param {string[]} options */
 function runProgram(path, options) {
-  const program = `dist/${path}.js`;
-  return setUpFor(program) || runNode([program, ...options]);
+  cacheCompiledCode();
+  return setUpFor("dist/bundled") || runNode([`${path}.ts`, ...options]);
 }
 
 /**
@@ -155,6 +156,6 @@ function setUpIfMissing(/** @type {string} */ program) {
 
 /** In this process, so that it receives the signals that npm forwards. */
 async function runClusterProgram() {
-  await import("#cluster/local/command-main");
+  await import(pathToFileURL(clusterProgram).href);
   return Number(process.exitCode);
 }

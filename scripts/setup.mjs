@@ -2,15 +2,28 @@
 // decides which build steps are stale, and serializes concurrent builds.
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { enableCompileCache } from "node:module";
 import { resolve } from "node:path";
 
 /** Brings the project in the working directory up to date. Returns an exit code. */
 export function setUp() {
-  const status = install() || build();
+  const status = install() || build("all");
   if (status !== 0) return status;
   linkCommand();
   process.env["BUILT_PROJECT"] = process.cwd();
   return 0;
+}
+
+/** Does only what the sources need in order to run. Returns an exit code. */
+export function generate() {
+  return build("generate");
+}
+
+/** Keeps the stripped and compiled form of each module, for this process and those it starts. */
+export function cacheCompiledCode() {
+  // Code from the cache gives less precise coverage.
+  if ("NODE_V8_COVERAGE" in process.env) return;
+  enableCompileCache((process.env["NODE_COMPILE_CACHE"] ??= resolve(".setup/compile-cache")));
 }
 
 /** Whether a parent process, such as `npm test`, has set this project up and uses the build. */
@@ -18,7 +31,8 @@ export function isBuildInUse() {
   return process.env["BUILT_PROJECT"] === process.cwd();
 }
 
-function install() {
+/** Installs the locked packages unless they are in place. Returns an exit code. */
+export function install() {
   if (isInstalled()) return 0;
   console.log("Installing the packages of package-lock.json");
   // No dependency needs its install script.
@@ -30,12 +44,13 @@ function install() {
   return runQuietly([...npm, "ci", ...flags, ...overrides], "The packages could not be installed.");
 }
 
-function build() {
-  if (!existsSync("dist")) console.log("Building");
+/** @param {"all" | "generate"} step */
+function build(step) {
+  if (step === "all" && !existsSync("dist")) console.log("Building");
   const wireit = "node_modules/wireit/bin/wireit.js";
   return runQuietly([process.execPath, wireit], "The build failed.", {
     // Wireit takes its step and its project from the variables that `npm run` sets.
-    npm_lifecycle_event: "all",
+    npm_lifecycle_event: step,
     npm_package_json: resolve("package.json"),
     // Its cache would keep a copy of every build.
     WIREIT_CACHE: "none",

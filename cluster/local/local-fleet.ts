@@ -4,6 +4,7 @@ import { fork, type ChildProcess } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { HoldfastError } from "../../src/client/call-errors.ts";
 import {
   callSupervisor,
@@ -76,7 +77,7 @@ export class LocalFleet implements AsyncDisposable {
     const home = resolve(options.home);
     const supervisor = await launchSupervisor({
       home,
-      program: options.program ?? join(import.meta.dirname, "../../src/server/main.js"),
+      program: options.program ?? join(packageFolder(), "dist/src/server/main.js"),
       shape: options.shape ?? null,
       contents: options.contents ?? "kept",
       part: options.part ?? wholeCluster,
@@ -318,11 +319,11 @@ async function launchSupervisor(orders: SupervisorOrders): Promise<ChildProcess>
   mkdirSync(orders.home, { recursive: true, mode: 0o700 });
   const log = openSync(placesOf(orders.home).supervisorLog, "a", 0o600);
   // Detached, so that Ctrl-C reaches only this process, which then requests a graceful stop.
-  const supervisor = fork(
-    join(import.meta.dirname, "../../supervisor.js"),
-    [JSON.stringify(orders)],
-    { stdio: ["ignore", log, log, "ipc"], detached: true, execArgv: [] },
-  );
+  const supervisor = fork(join(packageFolder(), "dist/supervisor.js"), [JSON.stringify(orders)], {
+    stdio: ["ignore", log, log, "ipc"],
+    detached: true,
+    execArgv: [],
+  });
   closeSync(log);
   const report = await firstReport(supervisor);
   if (report.kind === "refused") throw new FleetRefused(report.sentence);

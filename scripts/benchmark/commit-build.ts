@@ -1,8 +1,8 @@
 // A commit of this repository, built with the dependencies that it locked.
 import { execFileSync, spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { cachedFolder } from "../../test/support/cached-folder.ts";
+import { importFromCheckout } from "../../test/support/other-checkout.ts";
 import type { Build } from "./bench-region.ts";
 
 type Exports = Pick<Build, "LocalFleet"> & {
@@ -36,12 +36,12 @@ export async function buildOf(commit: string): Promise<CommitBuild> {
       stdio: "inherit",
     });
   });
-  const load = async (file: string): Promise<Exports> =>
-    (await import(pathToFileURL(join(folder, "dist", file)).href)) as Exports;
+  const load = async (path: string): Promise<Exports> =>
+    (await importFromCheckout(folder, path)) as Exports;
   return {
-    LocalFleet: (await load("cluster/local/local-fleet.js")).LocalFleet,
-    limits: (await load("cluster/local/ample-limits.js")).ampleLimits,
+    LocalFleet: (await load("cluster/local/local-fleet")).LocalFleet,
+    limits: (await load("cluster/local/ample-limits")).ampleLimits,
     program: join(folder, "dist/src/cli/main.js"),
-    operations: Object.keys((await load("src/contract/operations.js")).operations),
+    operations: Object.keys((await load("src/contract/operations")).operations),
   };
 }

@@ -20,7 +20,7 @@ export class EchoFloor implements Subject, Disposable {
 
   /** `name`: the label in the report. */
   static async open(name: string, server: GrpcServer, { key, cert }: PemPaths): Promise<EchoFloor> {
-    const program = join(import.meta.dirname, "echo-server.js");
+    const program = join(import.meta.dirname, "echo-server.ts");
     const process = fork(program, [key, cert, server]);
     const [port] = (await once(process, "message")) as [number];
     return new EchoFloor(name, process, port);

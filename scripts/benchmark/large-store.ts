@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { promisify } from "node:util";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { BenchRegion, regionName } from "./bench-region.ts";
 import { EtcdRegion } from "./etcd-region.ts";
@@ -122,7 +123,7 @@ function diskSpace(region: BenchRegion): number {
 }
 
 async function holdfast(region: BenchRegion, ...words: readonly string[]): Promise<void> {
-  const program = join(import.meta.dirname, "../../src/cli/main.js");
+  const program = join(packageFolder(), "dist/src/cli/main.js");
   const env = { ...process.env, ...region.fleet.environment(regionName) };
   await run(process.execPath, [program, ...words], { env, timeout: longMs });
 }

@@ -27,7 +27,7 @@ export class Workers implements Disposable {
 
   constructor(count: number) {
     this.#processes = Array.from({ length: count }, () =>
-      fork(join(import.meta.dirname, "worker.js"), [], { serialization: "advanced" }),
+      fork(join(import.meta.dirname, "worker.ts"), [], { serialization: "advanced" }),
     );
   }
 

@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { ownMemory } from "./processor-time.ts";
 
 /** V8 begins to release the garbage of the start after 30 seconds. */
@@ -10,7 +11,7 @@ const settleMs = 45_000;
 
 /** In MiB, without mapped files. */
 export async function supervisorMemory(home: string): Promise<number> {
-  const program = join(import.meta.dirname, "../../src/cli/main.js");
+  const program = join(packageFolder(), "dist/src/cli/main.js");
   const words = [
     "server",
     "dev",

@@ -1,5 +1,5 @@
 // Locates the installed package, so that the files that ship with the code (proto/, package.json)
-// are found at any depth of the compiled file, and also when the code runs from the executable.
+// are found from the sources, from a bundle, and from the executable.
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isSea } from "node:sea";

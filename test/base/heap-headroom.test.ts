@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { describe, it } from "mocha";
 
-const source = new URL("../../src/base/heap-headroom.js", import.meta.url).href;
+const source = new URL("../../src/base/heap-headroom.ts", import.meta.url).href;
 /** V8 derives this tag from its flags. */
 const program = `
   import { cachedDataVersionTag as flags } from "node:v8";

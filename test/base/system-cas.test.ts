@@ -35,7 +35,7 @@ async function findTrust(env: NodeJS.ProcessEnv): Promise<unknown> {
   const server = createServer(certificate, (socket) => socket.on("error", () => undefined));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = server.address() as AddressInfo;
-  const module = join(packageFolder(), "dist/src/base/system-cas.js");
+  const module = join(packageFolder(), "src/base/system-cas.ts");
   const args = ["--input-type=module", "-e", program, module, String(port)];
   try {
     const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: folder.path, env });

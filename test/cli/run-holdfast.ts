@@ -2,9 +2,10 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { runInProcess } from "./in-process.ts";
 
-export const holdfastProgram = join(import.meta.dirname, "../../src/cli/main.js");
+export const holdfastProgram = join(packageFolder(), "dist/src/cli/main.js");
 
 export const inTerminal =
   "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";

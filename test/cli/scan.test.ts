@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { baseEnvironment, holdfastProgram } from "./run-holdfast.ts";
 import { TerminalSession } from "./terminal-session.ts";
@@ -247,7 +248,7 @@ describe("holdfast scan", () => {
   });
 
   it("passes the manual's line for CI on a clean main, and fails it for a new commit", async () => {
-    const manual = readFileSync(join(import.meta.dirname, "../../../docs/guides/scan.md"), "utf8");
+    const manual = readFileSync(join(packageFolder(), "docs/guides/scan.md"), "utf8");
     const [line = "false"] = /holdfast scan --commit origin[^`]*/.exec(manual) ?? [];
     await sh(
       0,

@@ -19,7 +19,7 @@ interface Example {
 }
 
 const run = promisify(execFile);
-const folder = join(import.meta.dirname, "readme-examples");
+const folder = join(packageFolder(), ".setup/readme-examples");
 const client = join(packageFolder(), "dist/client/client");
 const examples = examplesIn(readFileSync(join(packageFolder(), "docs/guides/client.md"), "utf8"));
 const files = examples.map((_, at) => join(folder, `example-${at}.mts`));

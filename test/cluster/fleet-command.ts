@@ -7,5 +7,5 @@ process.exitCode = await runClusterCommand({
   kind: kind as Invocation["kind"],
   words,
   surroundings: { folder: home, projectRoot: home, variables: {} },
-  program: join(import.meta.dirname, "stub-node.js"),
+  program: join(import.meta.dirname, "stub-node.ts"),
 });

@@ -289,7 +289,7 @@ function recordedNodes(home: TemporaryHome): readonly ClusterNode[] {
 
 /** Launches from a process of its own, so that it can be killed. */
 async function launchedElsewhere(home: TemporaryHome) {
-  const launcher = fork(join(import.meta.dirname, "launcher.js"), [home.path, stubProgram]);
+  const launcher = fork(join(import.meta.dirname, "launcher.ts"), [home.path, stubProgram]);
   const [supervisorPid] = (await once(launcher, "message")) as [number];
   const fleet = await LocalFleet.attach(home.path);
   assert.ok(fleet !== undefined);

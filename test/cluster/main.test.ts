@@ -138,7 +138,7 @@ class TemporaryProject extends TemporaryHome {
     readonly output: () => string;
     readonly code: Promise<number | null>;
   } {
-    const program = join(import.meta.dirname, "fleet-command.js");
+    const program = join(import.meta.dirname, "fleet-command.ts");
     const child = spawn(process.execPath, [program, this.path, ...words]);
     let output = "";
     for (const stream of [child.stdout, child.stderr]) {

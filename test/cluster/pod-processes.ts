@@ -76,8 +76,8 @@ export class PodProcesses implements AsyncDisposable {
 
   constructor(options: Options) {
     this.#options = options;
-    const preload = join(options.folder, "pod-dns.mjs");
-    copyFileSync(new URL("pod-dns.js", import.meta.url), preload);
+    const preload = join(options.folder, "pod-dns.mts");
+    copyFileSync(new URL("pod-dns.ts", import.meta.url), preload);
     chmodSync(preload, 0o644);
   }
 
@@ -115,7 +115,7 @@ export class PodProcesses implements AsyncDisposable {
       HOME: folder,
       PATH: dirname(process.execPath),
       TMPDIR: this.claim(`tmp-${name}`),
-      NODE_OPTIONS: `--import=${join(folder, "pod-dns.mjs")}`,
+      NODE_OPTIONS: `--import=${join(folder, "pod-dns.mts")}`,
       POD_DNS: join(folder, "dns.json"),
     };
     const server = new Server(spawn(command, args, { ...this.#account, cwd: folder, env }));

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { LocalFleet, type LaunchOptions } from "../../cluster/local/local-fleet.ts";
 import { placesOf } from "../../cluster/local/places.ts";
 
-export const stubProgram = join(import.meta.dirname, "stub-node.js");
+export const stubProgram = join(import.meta.dirname, "stub-node.ts");
 
 /** A home that is removed, with whatever still runs in it, when its scope ends. */
 export class TemporaryHome implements AsyncDisposable {

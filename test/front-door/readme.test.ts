@@ -116,7 +116,7 @@ describe("a fresh clone", () => {
 
   // One file, because all of them take minutes.
   it("runs tests with npm test", async () => {
-    const printed = await terminal.type("npm test -- dist/test/core/raft/election.test.js");
+    const printed = await terminal.type("npm test -- test/core/raft/election.test.ts");
 
     assert.match(printed, /\n[1-9]\d* passed, 0 failed\n$/);
   });

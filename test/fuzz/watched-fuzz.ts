@@ -23,7 +23,7 @@ const defaultStallMs = 20_000;
 /** So many times as long, if it uses none to speak of. */
 const idleLooksMost = 10;
 const idleShare = 0.005;
-const ours = new URL("fuzz-worker.js", import.meta.url);
+const ours = new URL("fuzz-worker.ts", import.meta.url);
 
 /** Throws an error that names the input when one does not end. */
 export async function runWatched(order: WatchedOrder): Promise<FuzzSummary> {

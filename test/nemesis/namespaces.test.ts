@@ -6,7 +6,7 @@ import { describe, it } from "mocha";
 import { whyNoNamespaces } from "./namespaces.ts";
 
 const words = [
-  join(import.meta.dirname, "main.js"),
+  join(import.meta.dirname, "main.ts"),
   ..."--namespaces --kinds isolate_leader --histories 1 --seconds 2 --seed 1".split(" "),
 ];
 const run = promisify(execFile);

@@ -15,7 +15,7 @@ function assertLinearizable(kinds: readonly FaultKind[], options: string): void 
 
   const { status, stdout, stderr } = spawnSync(
     process.execPath,
-    [join(import.meta.dirname, "main.js"), ...args],
+    [join(import.meta.dirname, "main.ts"), ...args],
     { encoding: "utf8" },
   );
 

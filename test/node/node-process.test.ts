@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { connect } from "node:tls";
 import { after, before, describe, it } from "mocha";
 import assert from "node:assert/strict";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { ConfigurationError } from "../../src/base/configuration-error.ts";
 import { administratorOf, mintCredentials } from "../../cluster/local/credentials.ts";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
@@ -86,7 +87,7 @@ describe("the process of a node", () => {
   });
 
   function start(env: Readonly<Record<string, string>> = {}): ChildProcess {
-    const program = join(import.meta.dirname, "../../src/server/main.js");
+    const program = join(packageFolder(), "dist/src/server/main.js");
     const child = spawn(process.execPath, [program, "--config", config], {
       env: { PATH: process.env["PATH"], ...env },
       stdio: ["ignore", "pipe", "pipe"],

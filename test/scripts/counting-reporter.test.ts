@@ -76,17 +76,6 @@ describe("the counting reporter", () => {
     assert.match(JSON.stringify(counts), /"seconds":\{"[^"]*one\.cjs":7\d{3}\b/);
   });
 
-  it("names the lines of the sources in a failure's stack", () => {
-    const compiled = JSON.stringify(join(packageFolder(), "dist/src/base/assert.js"));
-    const source = readFileSync(join(packageFolder(), "src/base/assert.ts"), "utf8");
-    const line = source.split("\n").findIndex((each) => each.includes("throw new")) + 1;
-
-    const { counts } = run(`it("a", async () => (await import(${compiled})).assert(false, "x"));`);
-
-    const { failed } = counts as { failed: string[] };
-    assert.match(failed.join(), new RegExp(`\\(src/base/assert\\.ts:${line}:\\d+\\)`));
-  });
-
   it("ends a process that does not end by itself, and says what is open", () => {
     const { status, said } = run(
       'it("a", () => { require("node:net").createServer().listen(); });',

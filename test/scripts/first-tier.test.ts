@@ -34,8 +34,7 @@ describe("npm test", () => {
   }
 
   function add(name: string, test: string, seconds?: number): void {
-    write(`test/${name}.test.ts`, "");
-    write(`dist/test/${name}.test.js`, test);
+    write(`test/${name}.test.ts`, test);
     if (seconds !== undefined) times[`test/${name}.test.ts`] = seconds;
     write("test/times.json", JSON.stringify(times));
   }

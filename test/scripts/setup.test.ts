@@ -1,12 +1,12 @@
-// The build, with the real npm, Wireit and esbuild, in a small project that has our scripts.
+// The build, with the real npm, Wireit and Mocha, in a small project that has our scripts.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import {
   cpSync,
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  readlinkSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -31,19 +31,16 @@ describe("the build", () => {
 
   before(() => {
     project = mkdtempSync(join(tmpdir(), "holdfast-setup-"));
-    for (const file of [
-      "package.json",
-      "scripts/run.mjs",
-      "scripts/setup.mjs",
-      "scripts/compile.mjs",
-    ]) {
-      cpSync(join(packageFolder(), file), join(project, file));
+    for (const path of ["package.json", ".mocharc.json", "scripts"]) {
+      cpSync(join(packageFolder(), path), join(project, path), { recursive: true });
     }
     write("scripts/generate-types.mjs", step("generate", "src/generated/internal.js"));
     write("scripts/bundle.mjs", step("bundle", "dist/bundled/program.js"));
+    write("test/suites.json", "{}");
+    write("test/times.json", "{}");
     write("node_modules/typescript-native/bin/tsc", "");
     write("node_modules/vite/bin/vite.js", "");
-    for (const name of ["esbuild", "wireit"]) {
+    for (const name of ["mocha", "wireit"]) {
       mkdirSync(dirname(join(project, "node_modules", name)), { recursive: true });
       symlinkSync(join(packageFolder(), "node_modules", name), join(project, "node_modules", name));
     }
@@ -53,12 +50,7 @@ describe("the build", () => {
     };
     write("package-lock.json", JSON.stringify({ packages }));
     write("node_modules/.package-lock.json", JSON.stringify({ packages: {} }));
-    write("src/one.ts", "export const one: number = 1;");
     write("src/two.ts", "");
-    write(
-      "src/cli/main.ts",
-      '#!/usr/bin/env node\nimport { one } from "../one.ts"; console.log(one);',
-    );
   });
 
   after(() => {
@@ -70,16 +62,17 @@ describe("the build", () => {
     assert.equal(build(), "");
   });
 
-  it("copies the generated codecs and links the command", () => {
-    assert.ok(existsSync(join(project, "dist/src/generated/internal.js")));
-    assert.equal(spawnSync(join(project, "node_modules/.bin/holdfast")).stdout.toString(), "1\n");
+  it("links the command", () => {
+    const link = join(project, "node_modules/.bin/holdfast");
+
+    assert.equal(readlinkSync(link), "../../dist/src/cli/main.js");
   });
 
   for (const [what, path, redone] of [
     ["a source", "src/two.ts", "bundle "],
     ["a new source", "src/three.ts", "bundle "],
     ["a test", "test/one.test.ts", ""],
-    ["a contract", "proto/a.proto", "generate "],
+    ["a contract", "proto/a.proto", "generate bundle "],
   ] as const) {
     it(`sees ${what}`, () => {
       write(path, "export const changed = 1;");
@@ -88,25 +81,30 @@ describe("the build", () => {
     });
   }
 
-  it("is brought up to date before a single test file runs, also one of a unit folder", () => {
-    cpSync(join(packageFolder(), "scripts"), join(project, "scripts"), {
-      recursive: true,
-      force: false,
-      filter: (path) => !path.endsWith(".ts"),
-    });
-    write("test/suites.json", JSON.stringify({ fast: ["base/"] }));
-    write("test/times.json", "{}");
-    write("node_modules/mocha/bin/mocha.js", step("mocha", "dist/results"));
-    write("src/generated/public-contract.ts", "");
-    build();
-    write("src/two.ts", "export const changed = 2;");
-    write("steps", "");
+  for (const [what, body, steps] of [
+    ["needs no build", "", "test "],
+    ["names a built file", 'String("dist/bundled/program.js");', "bundle test "],
+    ["starts a program", 'execFileSync(process.execPath, ["--version"]);', "bundle test "],
+  ] as const) {
+    for (const runner of [["node_modules/mocha/bin/mocha.js"], ["scripts/run.mjs", "file"]]) {
+      it(`does "${steps.trim()}" after a change if ${runner.join(" ")} runs a test that ${what}`, () => {
+        build();
+        write("src/two.ts", `// ${what} ${runner.join()}`);
 
-    spawnSync(process.execPath, ["scripts/run.mjs", "file", "test/base/one.test.ts"], {
-      cwd: project,
-    });
+        const { status, stderr } = runTest(runner, body);
 
-    assert.equal(readFileSync(join(project, "steps"), "utf8"), "bundle mocha ");
+        assert.equal(status, 0, stderr);
+        assert.equal(readFileSync(join(project, "steps"), "utf8"), steps);
+      });
+    }
+  }
+
+  it("generates the types before any test", () => {
+    write("proto/a.proto", "// Changed.");
+
+    runTest(["node_modules/mocha/bin/mocha.js"], "");
+
+    assert.equal(readFileSync(join(project, "steps"), "utf8"), "generate test ");
   });
 
   it("sees missing output", () => {
@@ -115,64 +113,34 @@ describe("the build", () => {
     assert.equal(build(), "generate bundle ");
   });
 
-  it("replaces output that is newer than its source but was made from another", () => {
-    write("src/one.ts", "export const one = 2;");
-    write("dist/src/one.js", "export const one = 1;");
-    build();
+  it("shows what a step said, fails, lets no test go on, and tries again the next time", () => {
+    write("scripts/bundle.mjs", 'throw new Error("the reason");');
+    const catching = 'try { execFileSync(process.execPath, ["--version"]); } catch {}';
 
-    assert.equal(spawnSync(join(project, "node_modules/.bin/holdfast")).stdout.toString(), "2\n");
-  });
-
-  it("compiles `using` so that a loop survives an error that it has caught", () => {
-    write(
-      "test/loop.ts",
-      `for (const round of [1, 2]) {
-        try {
-          using resource = { [Symbol.dispose]() {} };
-          if (round === 1) throw new Error();
-        } catch {
-          console.log("round", round, "failed");
-        }
-      }`,
-    );
-    build();
-
-    const { stdout } = spawnSync(process.execPath, [join(project, "dist/test/loop.js")]);
-    assert.equal(stdout.toString(), "round 1 failed\n");
-  });
-
-  it("removes the output of a source that is gone", () => {
-    rmSync(join(project, "src/two.ts"));
-    build();
-
-    assert.ok(existsSync(join(project, "dist/src/one.js")));
-    assert.ok(!existsSync(join(project, "dist/src/two.js")));
-    assert.ok(existsSync(join(project, "dist/src/generated/internal.js")));
-  });
-
-  it("shows what the compiler said, fails, and tries again the next time", () => {
-    write("src/one.ts", "const = wrong");
-
-    for (const { status, stderr } of [setUp(), setUp()]) {
+    for (const { status, stderr } of [setUp(), runTest(["scripts/run.mjs", "file"], catching)]) {
       assert.equal(status, 1);
-      assert.match(stderr, /src\/one\.ts:1:6: ERROR[^]*The build failed\.\n$/);
+      assert.match(stderr, /the reason[^]*The build failed\.\n$/);
     }
-    write("src/one.ts", "");
+    assert.equal(readFileSync(join(project, "steps"), "utf8"), "");
+    write("scripts/bundle.mjs", step("bundle", "dist/bundled/program.js"));
     assert.equal(build(), "bundle ");
   });
 
   it("is not replaced by a command that runs inside another", () => {
-    write("scripts/docs.ts", 'console.log("as built");');
+    write("scripts/docs.ts", "");
     write(
       "test/long/main.ts",
       `import { execSync } from "node:child_process";
-      execSync("echo > scripts/docs.ts; npm run --silent docs", { stdio: "inherit" });`,
+      execSync("echo > src/two.ts; npm run --silent docs");`,
     );
-    const run = (script: string) =>
-      spawnSync("npm", ["run", "--silent", script], { cwd: project, encoding: "utf8" }).stdout;
+    const stepsOf = (script: string) => {
+      write("steps", "");
+      assert.equal(spawnSync("npm", ["run", script], { cwd: project }).status, 0);
+      return readFileSync(join(project, "steps"), "utf8");
+    };
 
-    assert.equal(run("test:long"), "as built\n");
-    assert.equal(run("docs"), "");
+    assert.equal(stepsOf("test:long"), "");
+    assert.equal(stepsOf("docs"), "bundle ");
   });
 
   it("installs when the lock file asks for another version", () => {
@@ -184,6 +152,18 @@ describe("the build", () => {
 
     assert.equal(readFileSync(join(project, "steps"), "utf8"), "npm ci generate bundle ");
   });
+
+  function runTest(runner: readonly string[], body: string) {
+    write(
+      "test/one.test.ts",
+      `import { execFileSync } from "node:child_process";
+      import { appendFileSync } from "node:fs";
+      it("runs", (): void => { ${body} appendFileSync("steps", "test "); });`,
+    );
+    write("steps", "");
+    const options = { cwd: project, encoding: "utf8" } as const;
+    return spawnSync(process.execPath, [...runner, "test/one.test.ts"], options);
+  }
 
   function setUp(variables = {}) {
     write("steps", "");

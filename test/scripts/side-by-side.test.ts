@@ -12,7 +12,7 @@ describe("cases that run side by side", () => {
     const file = join(folder.path, "cases.mjs");
     writeFileSync(
       file,
-      `import { sideBySide } from "${new URL("../support/side-by-side.js", import.meta.url).href}";
+      `import { sideBySide } from "${new URL("../support/side-by-side.ts", import.meta.url).href}";
       const together = sideBySide(3);
       let release, hooks = 0;
       afterEach(() => { hooks += 1; });

@@ -4,12 +4,12 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "mocha";
+import { belongingTo, budgetSeconds, secondsOf, select } from "../../scripts/slow-selection.mjs";
+import { slowFiles } from "../../scripts/test-files.mjs";
 import { releases } from "../release/released-build.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
-import { scriptUrl, slowSelection, testFiles } from "./test-scripts.ts";
 
-const { belongingTo, budgetSeconds, secondsOf, select } = slowSelection;
-const files = testFiles.slowFiles();
+const files = slowFiles();
 const pathsOf = (some: typeof files) => some.map(({ path }) => path);
 const everything = pathsOf(files);
 const positions = (from: number, count = 40) => Array.from({ length: count }, (_, at) => from + at);
@@ -123,7 +123,7 @@ describe("a commit", () => {
     for (let count = 0; count < 20; count += 1) commit();
     for (const path of ["edited", "new"]) write(path, "uncommitted");
 
-    const program = `import * as files from "${scriptUrl("test-files.mjs")}";
+    const program = `import * as files from "${import.meta.resolve("../../scripts/test-files.mjs")}";
       console.log(JSON.stringify([files.headCommit(), files.uncommittedChanges()]));`;
     const printed = run(process.execPath, "--input-type=module", "-e", program);
 

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
+import * as script from "../../scripts/test-files.mjs";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { testFiles as script } from "./test-scripts.ts";
 
 const folder = join(packageFolder(), "test");
 const read = (name: string) => readFileSync(join(folder, name), "utf8");
@@ -23,10 +23,6 @@ describe("the tiers of tests", () => {
     const { first, second } = script.tiers();
 
     assert.deepEqual([...first, ...second].sort(), testFiles.map((name) => `test/${name}`).sort());
-    // Mocha would only warn of a file that the build has left out.
-    const isMissing = (name: string) =>
-      !existsSync(join(packageFolder(), "dist/test", name.replace(/ts$/, "js")));
-    assert.deepEqual(testFiles.filter(isMissing), []);
     for (const tier of [first, second]) {
       const seconds = tier.map((path) => times[path] ?? 0);
       assert.notEqual(seconds[0], 0);

@@ -1,15 +1,14 @@
-// Plants bugs, one at a time, in a copy of the compiled program, and lets the simulator loose on
-// it. The sources are patched, never the program that ships: there is no switch in it.
-import { execFileSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+// Plants bugs, one at a time, in a copy of the sources, and lets the simulator loose on it. The
+// program that ships has no switch for them.
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { siteSeeds } from "./node-swarm.ts";
 import { plantedBugs, type PlantedBug, type PlantedEdit } from "./planted-bugs.ts";
 import { findingSeeds } from "./planted-seeds.ts";
 import { runFleet, type FleetSummary } from "./simulation-fleet.ts";
 
-const compiledRoot = join(import.meta.dirname, "../..");
-const projectRoot = rootAbove(compiledRoot);
+const projectRoot = packageFolder();
 
 export interface Hunted {
   readonly bug: PlantedBug;
@@ -47,7 +46,7 @@ export async function hunt(bug: PlantedBug, seeds: number): Promise<Hunted> {
         budget: { firstSeed, seeds: count, hours: Infinity, seedMs: 600_000 },
         workers: Math.min(2, count),
         stopAt: "first failure",
-        workerFile: join(folder, "test/simulation/simulate-worker.js"),
+        workerFile: join(folder, "test/simulation/simulate-worker.ts"),
       }),
     );
   try {
@@ -83,22 +82,14 @@ function describeHunt({ bug, seed, seeds, event, finding }: Hunted): string {
   return `| ${bug.name} | ${finding} | ${String(seed)} | ${String(event)} |`;
 }
 
-/** The compiled program with one change made to its sources, or two. Returns where it is. */
+/** A copy of the sources with one change, or two. Returns where it is. */
 export function plant(bug: PlantedBug, parts = ["test/simulation", "test/support"]): string {
   const folder = join(projectRoot, ".setup/planted", bug.name.replaceAll(/[^a-z]+/g, "-"));
   rmSync(folder, { recursive: true, force: true });
   for (const part of ["src", ...parts]) {
-    cpSync(join(compiledRoot, part), join(folder, part), { recursive: true });
+    cpSync(join(projectRoot, part), join(folder, part), { recursive: true });
   }
-  // The build's own compiler runs on a project that has only the edited files.
-  const edited = join(folder, "edited");
-  for (const edit of editsOf(bug)) {
-    mkdirSync(dirname(join(edited, edit.file)), { recursive: true });
-    writeFileSync(join(edited, edit.file), sourceWith(edit));
-  }
-  writeFileSync(join(edited, "package-lock.json"), "");
-  execFileSync(process.execPath, [join(projectRoot, "scripts/compile.mjs")], { cwd: edited });
-  cpSync(join(edited, "dist"), folder, { recursive: true });
+  for (const edit of editsOf(bug)) writeFileSync(join(folder, edit.file), sourceWith(edit));
   return folder;
 }
 
@@ -114,11 +105,4 @@ export function sourceWith({ file, find, replace }: PlantedEdit): string {
     throw new Error(`Cannot plant a bug: ${file} has "${find}" ${String(count)} times`);
   }
   return source.replace(find, () => replace);
-}
-
-function rootAbove(folder: string): string {
-  if (existsSync(join(folder, "package.json"))) return folder;
-  const above = dirname(folder);
-  if (above === folder) throw new Error("the sources are not there");
-  return rootAbove(above);
 }

@@ -49,7 +49,7 @@ export interface FleetOptions {
 /** Every so many seeds one is played again, in another process. */
 const repeatEvery = 50;
 
-const usualWorker = join(fileURLToPath(import.meta.url), "../simulate-worker.js");
+const usualWorker = join(fileURLToPath(import.meta.url), "../simulate-worker.ts");
 
 export async function runFleet(options: FleetOptions): Promise<FleetSummary> {
   const fleet = new Fleet(options);
@@ -197,7 +197,7 @@ class Worker {
 
   constructor(file: string) {
     // Room for what soon is garbage, as nodes have it (src/contract/local/launch-order.ts).
-    const execArgv = ["--enable-source-maps", "--max-semi-space-size=32"];
+    const execArgv = ["--max-semi-space-size=32"];
     this.#process = fork(file, { execArgv });
   }
 

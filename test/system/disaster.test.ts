@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { after, before, describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { issuePeerLeaf, openAuthority } from "../../cluster/local/certificates.ts";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { HealthProbe } from "../../cluster/local/node-health.ts";
@@ -193,7 +194,7 @@ describe("a region that is lost", () => {
     using probe = new HealthProbe(lost.ca);
     const before = await probe.health(alive.https, 5_000);
 
-    const program = join(import.meta.dirname, "../../src/server/main.js");
+    const program = join(packageFolder(), "dist/src/server/main.js");
     const options = { stdio: "ignore", env: { PATH: process.env["PATH"] } } as const;
     stranger = spawn(process.execPath, [program, "--config", places.config], options);
     const asked = () => probe.health(old.https, 1_000);

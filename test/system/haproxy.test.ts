@@ -232,7 +232,7 @@ describe("a region and its standby behind HAProxy", function () {
       developer(`login ${url} --token-stdin --ca-file ${fileOf(us, "tls/ca.pem")}`, Token),
     );
 
-    sdkProgram = fork(join(import.meta.dirname, "sdk-program.js"), {
+    sdkProgram = fork(join(import.meta.dirname, "sdk-program.ts"), {
       execArgv: [],
       stdio: "ignore",
       env: {

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { startOf } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { runHoldfast, type Run } from "../cli/run-holdfast.ts";
@@ -12,7 +13,7 @@ import { regionName, TestRegion } from "./test-region.ts";
 import { differences, WriteLoad } from "./write-load.ts";
 import { until } from "../support/waiting.ts";
 
-const nodeProgram = join(import.meta.dirname, "../../src/server/main.js");
+const nodeProgram = join(packageFolder(), "dist/src/server/main.js");
 
 describe("a region whose members change", () => {
   let region: TestRegion;

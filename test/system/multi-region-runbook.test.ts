@@ -145,7 +145,7 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
     };
 
     writeFileSync(join(home, "balancer.pem"), certificate.cert);
-    const child = spawn(process.execPath, [join(import.meta.dirname, "login-program.js"), arn], {
+    const child = spawn(process.execPath, [join(import.meta.dirname, "login-program.ts"), arn], {
       stdio: ["pipe", "pipe", "ignore"],
       env: {
         AWS_ENDPOINT_URL: balancer.url,

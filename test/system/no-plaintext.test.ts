@@ -6,6 +6,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { withHeader } from "../core/transport/https/signed-request.ts";
@@ -17,7 +18,7 @@ import { keysOf } from "./stored-keys.ts";
 import { regionName, TestRegion, untilCaughtUp } from "./test-region.ts";
 import { until } from "../support/waiting.ts";
 
-const holdfastProgram = join(import.meta.dirname, "../../src/cli/main.js");
+const holdfastProgram = join(packageFolder(), "dist/src/cli/main.js");
 
 describe("a value in the clear", () => {
   let region: TestRegion;

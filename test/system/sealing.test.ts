@@ -8,6 +8,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { status } from "@grpc/grpc-js";
 import { after, before, describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { administratorOf, mintCredentials } from "../../cluster/local/credentials.ts";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import { nodeSocketOf } from "../../src/contract/local/node-order.ts";
@@ -25,7 +26,7 @@ function textIn(directory: string): string {
   return names.map((name) => readFileSync(join(directory, name), "utf8")).join("\n");
 }
 
-const program = join(import.meta.dirname, "../../src/server/main.js");
+const program = join(packageFolder(), "dist/src/server/main.js");
 const secretId = "db";
 const secretString = "hunter2-hunter2";
 

@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { PlainClient } from "./plain-client.ts";
 import type { SdkAnswer } from "./sdk-program.ts";
 import type { TestRegion } from "./test-region.ts";
@@ -27,7 +28,7 @@ export interface SecretClient extends Disposable {
 type AwsReply = Readonly<Record<string, unknown>>;
 
 const run = promisify(execFile);
-const holdfastProgram = join(import.meta.dirname, "../../src/cli/main.js");
+const holdfastProgram = join(packageFolder(), "dist/src/cli/main.js");
 
 /** A shell as anybody's: it sources the file, and becomes the program. */
 const sourcing = '. "$1"; shift; exec "$@"';
@@ -171,7 +172,7 @@ export function awsSdk(region: TestRegion): SecretClient {
   };
 }
 
-const sdkProgram = join(import.meta.dirname, "sdk-program.js");
+const sdkProgram = join(import.meta.dirname, "sdk-program.ts");
 
 export function holdfastCommand(region: TestRegion): SecretClient {
   const files = mkdtempSync(join(region.home, "holdfast-cli-"));

@@ -9,6 +9,7 @@ import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { after, before, describe, it, type Context } from "mocha";
 import { Client } from "pg";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { policyText } from "../core/access/example-policy.ts";
 import { startKubeApiServer, type KubeApiServer } from "../support/kube-apiserver.ts";
 import { requireOpenTofu, startOpenTofu, type OpenTofu } from "../support/opentofu.ts";
@@ -17,7 +18,7 @@ import { isSigned, WebhookReceiver } from "../support/webhook-receiver.ts";
 import { startAwsNode, type AwsNode } from "../core/transport/https/aws-clients.ts";
 import type { SdkAnswer } from "./sdk-program.ts";
 
-const root = join(import.meta.dirname, "../../..");
+const root = packageFolder();
 const started: AsyncDisposable[] = [];
 
 let node: AwsNode;
@@ -103,7 +104,7 @@ async function startPod(roleArn: string) {
     AWS_EC2_METADATA_DISABLED: "true",
     NODE_EXTRA_CA_CERTS: caFile(),
   };
-  const program = join(import.meta.dirname, "sdk-program.js");
+  const program = join(import.meta.dirname, "sdk-program.ts");
   const child = fork(program, { env, execArgv: ["--no-warnings"] });
   const exited = once(child, "exit");
   return kept({

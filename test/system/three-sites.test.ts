@@ -151,7 +151,7 @@ describe("a region over three sites", function () {
     python = running(new Example(await buildProject("Python", home), [balancer], env));
     await python.printed(/read 1 variables\nread 1 variables/);
 
-    const sdk = fork(join(import.meta.dirname, "sdk-program.js"), {
+    const sdk = fork(join(import.meta.dirname, "sdk-program.ts"), {
       execArgv: [],
       stdio: "ignore",
       env,

@@ -6,6 +6,7 @@ import { createInterface } from "node:readline";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { after, before, describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { HoldfastClient, type WatchEvent, type WatchResponse } from "../../src/client/client.ts";
 import { asLocalhost } from "../support/as-localhost.ts";
 import { projectFolder } from "./plain-client.ts";
@@ -13,7 +14,7 @@ import { regionName, TestRegion, untilCaughtUp } from "./test-region.ts";
 import { WriteLoad } from "./write-load.ts";
 import { until } from "../support/waiting.ts";
 
-const cli = join(import.meta.dirname, "../../src/cli/main.js");
+const cli = join(packageFolder(), "dist/src/cli/main.js");
 const kills = 3;
 
 describe("watching a region of three nodes", () => {

@@ -17,8 +17,10 @@ export const sodium: Sodium | undefined = installedSodium();
 
 function installedSodium(): Sodium | undefined {
   try {
-    const folder = join(packageFolder(), "dist/bundled/sodium-native");
-    return createRequire(import.meta.url)(folder) as Sodium;
+    // The sources run without a build, which is what copies the package.
+    const isSource = import.meta.url.endsWith(".ts");
+    const name = isSource ? "sodium-native" : join(packageFolder(), "dist/bundled/sodium-native");
+    return createRequire(import.meta.url)(name) as Sodium;
   } catch {
     // On any load failure, fall back to the portable code, which gives the same results.
     return undefined;

@@ -74,7 +74,7 @@ describe("a record that a later one of its request supersedes", () => {
 
   it("counts as no read in an archive", async () => {
     await using folder = await logFolder();
-    const module = import.meta.resolve("../../../src/node/offline/summarize-archive.js");
+    const module = import.meta.resolve("../../../src/node/offline/summarize-archive.ts");
     const order = { paths: [folder.path], filter: '{"view":"reads"}', counted: {} };
     const program = `import("${module}").then((m) => m.summarizeArchive(${JSON.stringify(order)}))`;
 

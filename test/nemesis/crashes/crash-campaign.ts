@@ -78,7 +78,7 @@ interface Life {
 
 function startLife({ home, random, powerCutsWith }: CrashChoices, number: number): Life {
   const numbers = [nodesInProcess, number, random.below(2 ** 31)].map(String);
-  const program = join(import.meta.dirname, "life.js");
+  const program = join(import.meta.dirname, "life.ts");
   const child = spawn(process.execPath, [program, dataIn(home), ...numbers], {
     stdio: ["ignore", "pipe", "pipe"],
     env:

@@ -153,7 +153,7 @@ export class Company implements AsyncDisposable {
 
   startReading(): void {
     const env = this.calendar.environment;
-    this.#application ??= fork(join(import.meta.dirname, "application.js"), { env, execArgv: [] });
+    this.#application ??= fork(join(import.meta.dirname, "application.ts"), { env, execArgv: [] });
     const nodes = this.nodes.map(({ host, region }) => ({
       endpoint: `${host}:7400`,
       ca: readFileSync(this.trustFile(region), "utf8"),

@@ -285,7 +285,7 @@ describe("RaftNode", () => {
   });
 
   it("lets its process end once it has stopped", async () => {
-    const child = spawn(process.execPath, [join(import.meta.dirname, "short-life.js")], {
+    const child = spawn(process.execPath, [join(import.meta.dirname, "short-life.ts")], {
       stdio: "inherit",
       timeout: hangMs,
     });

@@ -9,7 +9,7 @@ import { folderInMemory } from "../../../support/temporary-folder.ts";
 /** Of the threads of a process that has written much: LevelDB has one for each process. */
 async function prioritiesAfterWrites(ownThreads = 0): Promise<readonly number[]> {
   await using folder = await folderInMemory();
-  const program = join(import.meta.dirname, "much-written.js");
+  const program = join(import.meta.dirname, "much-written.ts");
   const words = [program, folder.path, String(ownThreads)];
   const { stdout } = await promisify(execFile)(process.execPath, words);
   return JSON.parse(stdout) as number[];

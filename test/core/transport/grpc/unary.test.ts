@@ -279,7 +279,7 @@ describeOverServers("unary", (server) => {
   }
 
   it("ends the process when the program contradicts itself", async () => {
-    const program = join(import.meta.dirname, "contradicting-server.js");
+    const program = join(import.meta.dirname, "contradicting-server.ts");
 
     const child = spawn(process.execPath, [program, server], {
       stdio: ["ignore", "ignore", "pipe"],

@@ -6,6 +6,7 @@ import { writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type Context, it } from "mocha";
+import { packageFolder } from "../../../../src/base/package-folder.ts";
 import { refuseCall } from "../../../../src/contract/errors/errors.ts";
 import {
   describeOverServers,
@@ -17,7 +18,7 @@ import { requireProgram } from "../../../support/private-server.ts";
 import { temporaryFolder } from "../../../support/temporary-folder.ts";
 
 const method = "holdfast.v1.SecretsManager/GetSecretValue";
-const proto = join(import.meta.dirname, "../../../../../proto");
+const proto = join(packageFolder(), "proto");
 
 /** Gives a value of the length that the name says. */
 const secretOfLength: FakeCall = (_operation, _caller, { secretId }: { secretId?: string }) => {

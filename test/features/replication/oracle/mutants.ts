@@ -77,14 +77,14 @@ export const mutants: readonly Mutant[] = [
   },
 ];
 
-/** The differences that a seed shows in a copy of the build with the mutant. */
+/** The differences that a seed shows in a copy of the sources with the mutant. */
 export async function differencesWith(mutant: Mutant, seed: number): Promise<readonly string[]> {
   const folder = plant(mutant, ["test", "cluster"]);
   const load = (file: string): Promise<unknown> =>
     import(pathToFileURL(join(folder, "test/features/replication/oracle", file)).href);
   try {
-    const oracle = (await load("oracle.js")) as { judge: typeof judge };
-    const script = (await load("script.js")) as Record<
+    const oracle = (await load("oracle.ts")) as { judge: typeof judge };
+    const script = (await load("script.ts")) as Record<
       "scriptOf" | "plainScriptOf",
       typeof scriptOf
     >;

@@ -220,7 +220,7 @@ describe("a target that its driver is no match for", () => {
     const { meet, isCut } = answering(endless, () => node.kill("SIGKILL"));
     await using server = await target(meet);
     const file = new URL(
-      "../../../../src/features/rotation/engines/target-process.js",
+      "../../../../src/features/rotation/engines/target-process.ts",
       import.meta.url,
     );
     const login = { host: "127.0.0.1", port: server.port, username: "app", password, tls: "off" };

@@ -6,7 +6,7 @@ import { openInProcess } from "../../../../src/features/rotation/api.ts";
 import { temporaryFolder } from "../../../support/temporary-folder.ts";
 import { login } from "./scripted-target.ts";
 
-const server = import.meta.resolve("../../../../src/features/rotation/engines/serve-target.js");
+const server = import.meta.resolve("../../../../src/features/rotation/engines/serve-target.ts");
 
 /** A session grows its process to the given size, and returns the process's id. */
 const driver = `

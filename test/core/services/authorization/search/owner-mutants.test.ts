@@ -15,7 +15,7 @@ describe("the search of owners", () => {
     it(`fails if ${mutant.name}`, async () => {
       const folder = plant(mutant, ["test", "cluster"]);
       try {
-        const file = join(folder, "test/core/services/authorization/search/seek-owner-faults.js");
+        const file = join(folder, "test/core/services/authorization/search/seek-owner-faults.ts");
         const planted = (await import(pathToFileURL(file).href)) as typeof search;
 
         await assert.rejects(planted.seekOwnerFaults({ seed: 1, cases: 3_600 }), mutant.finding);

@@ -17,7 +17,7 @@ describe("the search of proposals", () => {
       try {
         const file = join(
           folder,
-          "test/core/services/authorization/search/seek-proposal-faults.js",
+          "test/core/services/authorization/search/seek-proposal-faults.ts",
         );
         const planted = (await import(pathToFileURL(file).href)) as typeof search;
 

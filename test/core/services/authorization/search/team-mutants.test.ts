@@ -15,7 +15,7 @@ describe("the search of teams", () => {
     it(`fails if ${mutant.name}`, async () => {
       const folder = plant(mutant, ["test", "cluster"]);
       try {
-        const file = join(folder, "test/core/services/authorization/search/seek-team-faults.js");
+        const file = join(folder, "test/core/services/authorization/search/seek-team-faults.ts");
         const planted = (await import(pathToFileURL(file).href)) as typeof search;
 
         await assert.rejects(planted.seekTeamFaults({ seed: 1, cases: 100_000 }), mutant.finding);
