@@ -79,7 +79,9 @@ async function buildRelease() {
 function shippedFiles() {
   const args = ["pack", "--dry-run", "--json", "--ignore-scripts", "--loglevel=error"];
   const listing = execFileSync("npm", args, { encoding: "utf8", maxBuffer: 1 << 26 });
-  return JSON.parse(listing)[0].files.map((/** @type {{ path: string }} */ { path }) => path);
+  // npm 11 prints an array of packages, and npm 12 an object by their names.
+  const [{ files }] = Object.values(JSON.parse(listing));
+  return files.map((/** @type {{ path: string }} */ { path }) => path);
 }
 
 /**
