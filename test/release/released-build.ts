@@ -1,11 +1,11 @@
 // A release, built from this repository's history with the dependencies that it locked.
 import { execFileSync, spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { cachedFolder } from "../support/cached-folder.ts";
+import { importFromCheckout } from "../support/other-checkout.ts";
 
 export const releases = {
   "0.1.0": { commit: "0782c41", featureLevel: 12 },
@@ -58,12 +58,12 @@ export async function releasedBuild(version: Version): Promise<ReleasedBuild> {
 
 export async function buildIn(folder: string): Promise<ReleasedBuild> {
   const load = async (path: string): Promise<ReleasedBuild> =>
-    (await import(pathToFileURL(join(folder, "dist", path)).href)) as ReleasedBuild;
+    (await importFromCheckout(folder, path)) as ReleasedBuild;
   return {
     folder,
     server: join(folder, "dist/src/server/main.js"),
     cli: join(folder, "dist/src/cli/main.js"),
-    LocalFleet: (await load("cluster/local/local-fleet.js")).LocalFleet,
-    HoldfastClient: (await load("src/client/client.js")).HoldfastClient,
+    LocalFleet: (await load("cluster/local/local-fleet")).LocalFleet,
+    HoldfastClient: (await load("src/client/client")).HoldfastClient,
   };
 }
