@@ -3,7 +3,7 @@ import { canonicalJson, jsonFields, withField } from "../../base/json-object.ts"
 import { originsIn } from "../../features/environments/shared/variables.ts";
 import { CommandFailure } from "../core/errors.ts";
 import { forEachSecret } from "./read-secrets.ts";
-import type { Value } from "../../features/undo/shared/values.ts";
+import type { Value } from "../../contract/secret-value.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** Keys, and the JSON text of their values. */

@@ -8,7 +8,7 @@ import {
 } from "../../contract/environment-definition.ts";
 import { rename, type CopyFolders } from "../../features/environments/shared/copy-folders.ts";
 import { referencesInto } from "../../features/environments/shared/links.ts";
-import type { Value } from "../../features/undo/shared/values.ts";
+import type { Value } from "../../contract/secret-value.ts";
 import type { Location } from "./locations.ts";
 
 /** `name` is the secret at the destination. */

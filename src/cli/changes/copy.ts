@@ -10,7 +10,7 @@ import { differences, type Difference } from "./diff.ts";
 import { openBoth, type Location } from "./locations.ts";
 import { applyPlan, type ApplyPlanOptions, type PlanItem } from "./plan.ts";
 import { forEachSecret, readProblem, userTags, type ListedSecret } from "./read-secrets.ts";
-import type { Value } from "../../features/undo/shared/values.ts";
+import type { Value } from "../../contract/secret-value.ts";
 import { definitionTag, isMarkedAsDefinition } from "../../contract/environment-definition.ts";
 import { type Pair, pairsOf, live, withoutLeased, currentOf, valueOf, nothingAt } from "./pairs.ts";
 import { markIn } from "../../contract/sensitive.ts";

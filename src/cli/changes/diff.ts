@@ -4,7 +4,7 @@ import { canonicalJson, compactJson, jsonFields, plainValue } from "../../base/j
 import { type Output, formatOf } from "../core/output.ts";
 import { openBoth } from "./locations.ts";
 import { forEachSecret, readProblem, type ListedSecret } from "./read-secrets.ts";
-import { isSameValue, type Value } from "../../features/undo/shared/values.ts";
+import { isSameValue, type Value } from "../../contract/secret-value.ts";
 import { warnOfEmpty } from "../guesses/names.ts";
 import { isMarkedAsDefinition } from "../../contract/environment-definition.ts";
 import { oneLine } from "../../base/terminal.ts";

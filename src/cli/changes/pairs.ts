@@ -6,7 +6,7 @@ import { CommandFailure, UsageError } from "../core/errors.ts";
 import { printWarning } from "../core/output.ts";
 import type { Location } from "./locations.ts";
 import { leasedFailure, readValue, secretsUnder, type ListedSecret } from "./read-secrets.ts";
-import type { Value } from "../../features/undo/shared/values.ts";
+import type { Value } from "../../contract/secret-value.ts";
 import { labelsOf } from "../../contract/version-labels.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";

@@ -8,7 +8,7 @@ import { showProgress } from "../core/output.ts";
 import { byName } from "../../base/objects.ts";
 import { prefixForm } from "../../features/scan/shared/load-values.ts";
 import { leasedReason } from "../../contract/skip-leased.ts";
-import type { Value } from "../../features/undo/shared/values.ts";
+import type { Value } from "../../contract/secret-value.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type ListedSecret = SecretListEntry & { readonly name: string };

@@ -14,7 +14,8 @@ import {
   rotationWarning,
   unknown,
 } from "../../features/undo/shared/restore-plan.ts";
-import { isSameValue, type History, type UndoSource } from "../../features/undo/shared/values.ts";
+import type { History, UndoSource } from "../../features/undo/shared/values.ts";
+import { isSameValue } from "../../contract/secret-value.ts";
 import { labelsOf } from "../../contract/version-labels.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, UsageError, isCallError } from "../core/errors.ts";

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { valueAsJson } from "../../base/json-value.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { ResolveError } from "../../contract/references.ts";
-import { isSameValue } from "../../features/undo/shared/values.ts";
+import { isSameValue } from "../../contract/secret-value.ts";
 import { missingNotes } from "../../features/undo/shared/change-text.ts";
 import type {
   GetPastEnvironmentRequest,

@@ -7,7 +7,7 @@ import Form from "@cloudscape-design/components/form";
 import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useEffect, useEffectEvent, useState, type ReactNode } from "react";
-import { isSameValue } from "../../features/undo/shared/values.ts";
+import { isSameValue } from "../../contract/secret-value.ts";
 import { useBatchEffect } from "../effects/effect.tsx";
 import { codeOf, queryClient } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";

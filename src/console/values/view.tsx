@@ -8,7 +8,7 @@ import TextFilter from "@cloudscape-design/components/text-filter";
 import { diffLines } from "diff";
 import { useState, type ReactNode } from "react";
 import { plainValue } from "../../base/json-object.ts";
-import { isSameValue } from "../../features/undo/shared/values.ts";
+import { isSameValue } from "../../contract/secret-value.ts";
 import { plural } from "../ui/time.tsx";
 import { changedKeys, fieldsOf, jsonProblem } from "./draft.ts";
 import type { Value } from "./reveal.ts";

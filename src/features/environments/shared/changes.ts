@@ -18,7 +18,7 @@
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import type { Definition } from "../../../contract/environment-definition.ts";
 import type { SecretChange } from "../../../generated/public-contract.ts";
-import { isSameValue } from "../../undo/shared/values.ts";
+import { isSameValue } from "../../../contract/secret-value.ts";
 import { isGuardedInEnvironment, describeWhatItControls } from "./guarded-names.ts";
 import { brokenReferences, createVariableLocator, referencesIn } from "./links.ts";
 import { PlannedFolder, storedValue } from "./planned-folder.ts";

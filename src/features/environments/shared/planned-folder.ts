@@ -7,7 +7,7 @@ import { assert } from "../../../base/assert.ts";
 import { withField } from "../../../base/json-object.ts";
 import { plainTag } from "../../../contract/sensitive.ts";
 import type { SecretChange } from "../../../generated/public-contract.ts";
-import { isSameValue, type Value } from "../../undo/shared/values.ts";
+import { isSameValue, type Value } from "../../../contract/secret-value.ts";
 import type { Protection } from "./changes.ts";
 import {
   hasVariables,

@@ -1,7 +1,7 @@
 // The values that a scan looks for, and the secrets that hold each. They exist only in memory.
 import { sensitivityOf, type Sensitivity } from "../../../contract/sensitive.ts";
 import { partsOf } from "../../../contract/value-parts.ts";
-import type { Value } from "../../undo/shared/values.ts";
+import type { Value } from "../../../contract/secret-value.ts";
 
 /** One character for each byte. Unlike an array, it can be the key of a map. */
 export type ByteString = string;

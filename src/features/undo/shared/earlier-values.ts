@@ -1,6 +1,7 @@
 // The values that a secret had before its current one. A rollback writes an old value as a new
 // version, and so may a repeated deployment, so only the values tell what differs.
-import { isSameValue, type History, type UndoSource, type Value } from "./values.ts";
+import type { History, UndoSource } from "./values.ts";
+import { isSameValue, type Value } from "../../../contract/secret-value.ts";
 
 const [current, previous] = ["AWSCURRENT", "AWSPREVIOUS"];
 

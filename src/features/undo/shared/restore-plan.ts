@@ -7,7 +7,8 @@ import type {
 } from "../../../generated/public-contract.ts";
 import { isLeased, leasedReason } from "../../../contract/skip-leased.ts";
 import { EarlierValues } from "./earlier-values.ts";
-import { isSameValue, type History, type UndoSource } from "./values.ts";
+import type { History, UndoSource } from "./values.ts";
+import { isSameValue } from "../../../contract/secret-value.ts";
 import { labelsOf } from "../../../contract/version-labels.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
