@@ -7,17 +7,17 @@ const tags = [{ key: "a", value: "b" }];
 
 const requests: readonly (readonly [line: string, operation: string, request: object])[] = [
   [
-    "role create shop --path /ci/ --description text --max-session 7200",
+    "create role/shop --path /ci/ --description text --max-session 7200",
     "CreatePrincipal",
     { principal: "role/shop", path: "/ci/", description: "text", maxSessionSeconds: 7_200 },
   ],
   [
-    "user update alice --tag a=b --boundary read --untag c d",
+    "update user/alice --tag a=b --boundary read --untag c d",
     "UpdatePrincipal",
     { principal: "user/alice", tags, removeTags: ["c", "d"], permissionsBoundary: "read" },
   ],
-  ["group create all --path /ci/", "CreateGroup", { group: "group/all", path: "/ci/" }],
-  ["group show all", "DescribeGroup", { group: "group/all" }],
+  ["create group/all --path /ci/", "CreateGroup", { group: "group/all", path: "/ci/" }],
+  ["show group/all", "DescribeGroup", { group: "group/all" }],
   [
     "policy create read --file FOLDER/policy --path /ci/ --tag a=b",
     "CreatePolicy",

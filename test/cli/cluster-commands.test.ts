@@ -85,7 +85,7 @@ describe("holdfast cluster", () => {
     ["cluster members", "ListMembers", {}, /n2 +│ learner +│ 2 +│ false/],
     ["cluster add n4", "InviteMember", { nodeId: "n4" }, /^n4 may join until 2018-04-11T20:05/],
     [
-      "cluster add n4 --learner --valid 90",
+      "cluster add n4 --learner --for 90",
       "InviteMember",
       { nodeId: "n4", learner: true, lifetimeSeconds: 90 },
       /the-ticket/,
@@ -120,7 +120,7 @@ describe("holdfast cluster", () => {
   }
 
   it("shows the node that answers on its own word", async () => {
-    const { stdout } = await holdfast("cluster status --output json");
+    const { stdout } = await holdfast("status --output json");
 
     const { Findings, ...status } = JSON.parse(stdout) as { Findings: { Message: string }[] };
     assert.deepEqual(status, { NodeId: "n1", Region: "eu-west-1", Members: [{ NodeId: "n1" }] });
@@ -205,7 +205,7 @@ describe("holdfast cluster", () => {
       2,
       /^Missing required argument 'node'\. For example: .* See "holdfast cluster promote --help"/,
     ],
-    ["cluster add n4 --valid soon", 2, /Expected a whole number/],
+    ["cluster add n4 --for soon", 2, /Expected a whole number/],
     ["cluster replace n2", 2, /^Missing required argument 'new-node'\. /],
     ["cluster mebers", 2, /^Unknown command 'mebers'\. Did you mean "holdfast cluster members"\? /],
   ];

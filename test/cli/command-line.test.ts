@@ -57,7 +57,7 @@ describe("holdfast, the command", () => {
       "GetSecretValue",
       { secretId: "db", versionId: "v", versionStage: "s" },
     ],
-    ["secret describe db", "DescribeSecret", { secretId: "db" }],
+    ["secret show db", "DescribeSecret", { secretId: "db" }],
     [
       "secret list --filter name=a,b --filter tag-key=c --include-deleted --limit 7",
       "ListSecrets",
@@ -93,7 +93,7 @@ describe("holdfast, the command", () => {
     ],
     ["secret restore db", "RestoreSecret", { secretId: "db" }],
     [
-      "secret tag db a=b c=",
+      "secret update db --tag a=b --tag c=",
       "TagResource",
       {
         secretId: "db",
@@ -103,7 +103,7 @@ describe("holdfast, the command", () => {
         ],
       },
     ],
-    ["secret untag db a c", "UntagResource", { secretId: "db", tagKeys: ["a", "c"] }],
+    ["secret update db --untag a c", "UntagResource", { secretId: "db", tagKeys: ["a", "c"] }],
     [
       "random-password --length 9 --exclude-numbers --include-space --any-types",
       "GetRandomPassword",
@@ -131,7 +131,7 @@ describe("holdfast, the command", () => {
   }
 
   it("prints JSON with the names of AWS", async () => {
-    const { stdout } = await bench.holdfast(["secret", "describe", "prod/db", "--output", "json"]);
+    const { stdout } = await bench.holdfast(["secret", "show", "prod/db", "--output", "json"]);
 
     assert.deepEqual(JSON.parse(stdout), {
       ARN: arn,
@@ -237,7 +237,7 @@ describe("holdfast, the command", () => {
     ["secret put db --value-stdin", 2, /it is longer than 65536 bytes\. /, "x".repeat(65_537)],
     ["secret list --limit many", 2, /Expected a whole number/],
     ["secret list --filter name", 2, /Expected a filter as key=value, such as name=prod\//],
-    ["secret tag db team", 2, /Expected a tag as key=value, such as team=payments/],
+    ["secret update db --tag team", 2, /Expected a tag as key=value, such as team=payments/],
     ["secret move-label db L", 2, /^No version was given: use --from, --to or both\. /],
     ["secret delete db --force --window 7", 2, /^A forced deletion has no window/],
     ["--output xml status", 2, /Allowed choices are table, json/],

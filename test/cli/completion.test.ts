@@ -19,7 +19,7 @@ const lines = [
   ["export va\t--from pr\tk\t", "export value.txt --from prod/key"],
   ["secret put x --value-file=va\t", "secret put x --value-file=value.txt"],
   ["secr\tg\tpr\td\t--fie\tx", "secret get prod/db --field x"],
-  ["secret describe user=a@\t-o ya\t", "secret describe user=a@example.com -o yaml"],
+  ["secret show user=a@\t-o ya\t", "secret show user=a@example.com -o yaml"],
   [
     "--output=js\tsecret put rds\t--value-file va\t",
     "--output=json secret put rds!db --value-file value.txt",

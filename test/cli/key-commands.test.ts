@@ -23,12 +23,12 @@ describe("holdfast key", () => {
   const keyId = "k";
   const asked: readonly (readonly [line: string, operation: string, request: object])[] = [
     [
-      "create --alias alias/a --description it --tag a=b --policy-file FOLDER/policy",
+      "create --alias alias/a --description it --tag a=b --file FOLDER/policy",
       "CreateKey",
       { aliasName: "alias/a", description: "it", tags: [{ key: "a", value: "b" }], policy },
     ],
-    ["list --limit 5 --marker m", "ListKeys", { limit: 5, marker: "m" }],
-    ["describe k", "DescribeKey", { keyId }],
+    ["list --limit 5 --next-token m", "ListKeys", { limit: 5, marker: "m" }],
+    ["show k", "DescribeKey", { keyId }],
     ["enable k", "EnableKey", { keyId }],
     ["disable k", "DisableKey", { keyId }],
     ["rotate k --destroy-retired", "RotateKeyOnDemand", { keyId, destroyRetired: true }],
@@ -36,16 +36,16 @@ describe("holdfast key", () => {
     ["rotate k --every 90", "EnableKeyRotation", { keyId, rotationPeriodInDays: 90 }],
     ["rotate k --never", "DisableKeyRotation", { keyId }],
     [
-      "schedule-deletion k --window 7 --force",
+      "delete k --window 7 --force",
       "ScheduleKeyDeletion",
       { keyId, pendingWindowInDays: 7, force: true },
     ],
-    ["cancel-deletion k", "CancelKeyDeletion", { keyId }],
+    ["restore k", "CancelKeyDeletion", { keyId }],
     ["alias create alias/a k", "CreateAlias", { aliasName: "alias/a", targetKeyId: "k" }],
     ["alias move alias/a k", "UpdateAlias", { aliasName: "alias/a", targetKeyId: "k" }],
     ["alias delete alias/a", "DeleteAlias", { aliasName: "alias/a" }],
-    ["policy get k", "GetKeyPolicy", { keyId }],
-    ["policy put k --policy-file FOLDER/policy", "PutKeyPolicy", { keyId, policy }],
+    ["policy show k", "GetKeyPolicy", { keyId }],
+    ["policy put k --file FOLDER/policy", "PutKeyPolicy", { keyId, policy }],
   ];
   for (const [line, operation, request] of asked) {
     it(`asks for ${operation}: ${line}`, async () => {

@@ -14,13 +14,12 @@ import { CommandBench } from "./command-bench.ts";
 
 const findings = [{ check: "NoEffect", message: "Statement[0]: it has no effect." }];
 const lists = {
-  "access user list": ["principals", "nextToken"],
-  "access group list": ["groups", "nextToken"],
-  "access policy list": ["policies", "nextToken"],
-  "access provider list": ["providers", "nextToken"],
-  "rotation list": ["rotations", "nextToken"],
-  "key list": ["keys", "nextMarker"],
-  "region orphans list": ["orphans", "next"],
+  "access list": [["groups", "principals"], "nextToken"],
+  "access policy list": [["policies"], "nextToken"],
+  "access provider list": [["providers"], "nextToken"],
+  "rotation list": [["rotations"], "nextToken"],
+  "key list": [["keys"], "nextMarker"],
+  "region orphans list": [["orphans"], "next"],
 } as const;
 
 describe("the command line, as people use it", () => {
@@ -31,8 +30,8 @@ describe("the command line, as people use it", () => {
     bench = await CommandBench.open(async (operation, request) => {
       if (!operation.startsWith("List")) return { findings };
       const isFirst = !Object.values(request).includes("second");
-      const pages = Object.values(lists).map(([items, next]) => ({
-        [items]: [{}],
+      const pages = Object.values(lists).map(([names, next]) => ({
+        ...Object.fromEntries(names.map((name) => [name, [{}]])),
         ...(isFirst && { [next]: "second" }),
       }));
       return Object.assign({}, ...pages) as object;
@@ -49,20 +48,21 @@ describe("the command line, as people use it", () => {
   }
 
   it("lists to the last page", async () => {
-    for (const line of Object.keys(lists)) {
+    for (const [line, [names]] of Object.entries(lists)) {
       const { stdout, stderr } = await bench.holdfast(`${line} --output json`);
       assert.notEqual(stdout, "", stderr);
-      const [items, ...others] = Object.values(JSON.parse(stdout) as Record<string, unknown[]>);
-      assert.deepEqual([items?.length, others], [2, []], stdout);
+      const printed = Object.values(JSON.parse(stdout) as Record<string, unknown[]>);
+      assert.deepEqual(
+        printed.map((items) => items.length),
+        names.map(() => 2),
+        stdout,
+      );
     }
   });
 
   it("puts a policy saved in UTF-16, and shows the linter's warnings", async () => {
     const path = await file("utf16.json", Buffer.from("\ufeff{}\r\n", "utf16le"));
-    const lines = [
-      `access policy put p --file ${path}`,
-      `secret policy put db --policy-file ${path}`,
-    ];
+    const lines = [`access policy put p --file ${path}`, `secret policy put db --file ${path}`];
 
     for (const line of lines) {
       const { stderr, exitCode } = await bench.holdfast(line);

@@ -109,9 +109,7 @@ describe("holdfast rotation", () => {
 
   it("registers a function with the authorities to trust for it", async () => {
     const trust = join(folder, "ca.pem");
-    const { stdout } = await holdfast(
-      `rotation function register mine --grpc h:1 --trust ${trust}`,
-    );
+    const { stdout } = await holdfast(`rotation function create mine --grpc h:1 --trust ${trust}`);
 
     const request = { name: "mine", grpc: "h:1", authorities: region.ca };
     assert.deepEqual(requests, [["RegisterRotationFunction", request]]);
@@ -120,7 +118,7 @@ describe("holdfast rotation", () => {
 
   it("takes no file without a certificate", async () => {
     const { exitCode, stderr } = await holdfast(
-      `rotation function register mine --grpc h:1 --trust ${import.meta.filename}`,
+      `rotation function create mine --grpc h:1 --trust ${import.meta.filename}`,
     );
 
     assert.equal(exitCode, 2);

@@ -126,7 +126,7 @@ describe("giving secrets to a program", () => {
 
     it("lets a nested command act as the same principal, or as none", async () => {
       const { stdout, stderr } = await inShell(`export XDG_CONFIG_HOME=$PWD/nested
-        "$@" access user create staging > /dev/null
+        "$@" access create user/staging > /dev/null
         "$@" access token create user/staging -o json | grep -o 'hft_[^"]*' > staging.token
         "$@" login --profile staging --token-file staging.token >&2; "$@" login --profile prod >&2
         "$@" profile use prod >&2

@@ -162,7 +162,7 @@ describe("holdfast scan", () => {
 
     await sh(
       0,
-      "holdfast secret tag site/URL holdfast:plain=true; holdfast secret tag site/app 'holdfast:plain=PORT DOCS'",
+      "holdfast secret update site/URL --tag holdfast:plain=true; holdfast secret update site/app --tag 'holdfast:plain=PORT DOCS'",
     );
 
     assert.match(await sh(0, "holdfast scan --prefix site/"), /^Left out as settings: 3\./);
@@ -227,7 +227,9 @@ describe("holdfast scan", () => {
   });
 
   it("stops a commit with its hook, by what is staged", async () => {
-    await sh(0, `${gitInit}; holdfast project init shop/; holdfast scan --install-hook`);
+    const project = "version: 1\nenvironments:\n  shop: { fromPrefix: [shop/] }\n";
+    writeFileSync(join(cwd, "holdfast.yaml"), project);
+    await sh(0, `${gitInit}; holdfast scan --install-hook`);
     writeFileSync(join(cwd, "my ä.ps1"), `\ufeff#\r\n${values.KEY}`, "utf16le");
     assert.match(
       await sh(1, "git add .; echo db.example.com > 'my ä.ps1'; git commit -m one"),

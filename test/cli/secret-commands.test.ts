@@ -28,14 +28,14 @@ describe("holdfast, the commands for secrets", () => {
       "BatchGetSecretValue",
       { filters: [{ key: "tag-key", values: ["!a", "b"] }], maxResults: 5 },
     ],
-    ["secret policy get db", "GetResourcePolicy", { secretId: "db" }],
+    ["secret policy show db", "GetResourcePolicy", { secretId: "db" }],
     [
-      "secret policy put db --policy-file FOLDER/policy --block-public-policy",
+      "secret policy put db --file FOLDER/policy --block-public-policy",
       "PutResourcePolicy",
       { secretId: "db", resourcePolicy: policy, blockPublicPolicy: true },
     ],
     [
-      "secret policy put db --policy-stdin",
+      "secret policy put db --file -",
       "PutResourcePolicy",
       { secretId: "db", resourcePolicy: policy },
       policy,
@@ -69,7 +69,7 @@ describe("holdfast, the commands for secrets", () => {
       "RotateSecret",
       { secretId: "db", rotationRules: { scheduleExpression: "rate(4)" } },
     ],
-    ["secret cancel-rotation db", "CancelRotateSecret", { secretId: "db" }],
+    ["rotation cancel db", "CancelRotateSecret", { secretId: "db" }],
     [
       "secret replicate db eu-west-1 us-east-2=alias/a=b --overwrite",
       "ReplicateSecretToRegions",
@@ -163,17 +163,13 @@ describe("holdfast, the commands for secrets", () => {
     ["secret policy put db", 2, /^Expected one policy: use --file FILE/],
     ["secret policy put db --policy-stdin --policy-file x", 2, /^Expected one policy: /],
     [
-      "secret policy put db --policy-file /no/such",
+      "secret policy put db --file /no/such",
       2,
       /^Cannot read the policy from "\/no\/such": ENOENT\. /,
     ],
+    ["secret policy put db --file FOLDER/bytes", 2, /^Cannot use the policy: it is not UTF-8/],
     [
-      "secret policy put db --policy-file FOLDER/bytes",
-      2,
-      /^Cannot use the policy: it is not UTF-8/,
-    ],
-    [
-      "secret policy validate --policy-stdin",
+      "secret policy put db --file -",
       2,
       /^Cannot use the policy: it is longer than 81920 bytes\. /,
       "x".repeat(81_921),
@@ -191,7 +187,7 @@ describe("holdfast, the commands for secrets", () => {
     ["secret replicate db eu-west-1=", 2, /Expected a region such as eu-west-1, or region=key/],
     ["secret remove-regions db eu-west-1=k", 2, /Expected a region such as eu-west-1\. /],
     [
-      "secret cancel-rotation unsure",
+      "rotation cancel unsure",
       1,
       /^The outcome is not known .*\. Run "holdfast secret show SECRET" to see the outcome\. \(/,
     ],
@@ -267,8 +263,8 @@ describe("holdfast, the commands for secrets", () => {
   });
 
   it("prints a policy to the byte, and nothing when there is none", async () => {
-    const some = await bench.holdfast("secret policy get db --policy-only");
-    const none = await bench.holdfast("secret policy get bare --policy-only");
+    const some = await bench.holdfast("secret policy show db --policy-only");
+    const none = await bench.holdfast("secret policy show bare --policy-only");
 
     assert.deepEqual([some.stdout, none.stdout], [policy, ""]);
   });

@@ -22,7 +22,7 @@ describe("holdfast access, on sessions", () => {
 
   it("prints what a shell needs to act as the role", async () => {
     const run = await bench.holdfast(
-      "access assume-role deployer --session-name run-1 --duration 900 --external-id x " +
+      "access assume-role deployer --session-name run-1 --for 900 --external-id x " +
         "--tag a=b --policy FOLDER/policy",
     );
 
@@ -51,12 +51,12 @@ describe("holdfast access, on sessions", () => {
 
   const asked = [
     [
-      "role trust deployer --file FOLDER/policy",
+      "update role/deployer --trust FOLDER/policy",
       "UpdatePrincipal",
       { principal: "role/deployer", trustPolicy: policy },
     ],
-    ["role end-sessions deployer", "EndSessions", { principal: "role/deployer" }],
-    ["user end-sessions alice", "EndSessions", { principal: "user/alice" }],
+    ["end-sessions role/deployer", "EndSessions", { principal: "role/deployer" }],
+    ["end-sessions user/alice", "EndSessions", { principal: "user/alice" }],
   ] as const;
   for (const [line, operation, request] of asked) {
     it(`asks for ${operation}: ${line}`, async () => {

@@ -187,7 +187,11 @@ export async function observeNodeFiles(cli: string, home: string): Promise<unkno
 }
 
 /** The stopped nodes' data directories and audit files, and the backup. */
-export async function observeFiles(cli: string, home: string): Promise<unknown> {
+export async function observeFiles(
+  cli: string,
+  home: string,
+  keyFlag = "--unseal-file",
+): Promise<unknown> {
   const observed: Record<string, unknown> = {};
   for (const region of [primaryRegion, replicaRegion]) {
     const { dataDir } = nodePlaces(home, region, `${region}-n1`);
@@ -198,7 +202,7 @@ export async function observeFiles(cli: string, home: string): Promise<unknown> 
   }
   const audit = `${nodePlaces(home, primaryRegion, `${primaryRegion}-n1`).dataDir}-audit`;
   observed["search"] = await runCli(cli, ["audit", "search", audit, "--action", "CreateSecret"]);
-  const key = ["--root-key-file", regionPlaces(home, primaryRegion).rootKey];
+  const key = [keyFlag, regionPlaces(home, primaryRegion).rootKey];
   observed["backup"] = await runCli(cli, ["backup", "verify", join(home, "backup.hfb"), ...key]);
   return observed;
 }

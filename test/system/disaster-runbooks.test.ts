@@ -249,7 +249,7 @@ describe("the disaster runbooks, under an unchanged boto3 program", () => {
       await america.output(`holdfast access group add team ${principal}`);
       return (await admin.createToken({ principal })).token ?? "";
     };
-    await america.output("holdfast access group create team");
+    await america.output("holdfast access create group/team");
     await america.output("holdfast access grant group/team read app/");
     const [suspect, colleague] = [await tokenOf("user/suspect"), await tokenOf("user/colleague")];
     const mayRead = async (on: Machine, token = "") =>

@@ -73,7 +73,7 @@ describe("a region that is lost", () => {
     all = load.acknowledged;
     const rootKey = regionPlaces(lost.home, regionName).rootKey;
     const proved = await told<{ index: number; sha256: string; rootKey: string }>(
-      ...["backup", "verify", backup, "--root-key-file", rootKey],
+      ...["backup", "verify", backup, "--unseal-file", rootKey],
     );
 
     assert.equal(proved.index, made.Index);
@@ -95,14 +95,7 @@ describe("a region that is lost", () => {
 
     const verified = await holdfast("backup", "verify", damaged);
     const restored = await holdfast("backup", "restore", damaged, ...place);
-    const opened = await holdfast(
-      "backup",
-      "restore",
-      backup,
-      ...place,
-      "--root-key-file",
-      wrongKey,
-    );
+    const opened = await holdfast("backup", "restore", backup, ...place, "--unseal-file", wrongKey);
 
     for (const run of [verified, restored, opened]) assert.equal(run.exitCode, 1, run.stdout);
     assert.match(verified.stderr, /^Cannot use the backup .*: record \d+ at byte \d+ is damaged: /);

@@ -224,7 +224,7 @@ describe("a region and its standby behind HAProxy", function () {
       const printed = await output(operator(us, `access ${kind} create user/dev -o json`));
       return JSON.parse(printed) as Record<string, string>;
     };
-    await output(operator(us, "access user create dev"));
+    await output(operator(us, "access create user/dev"));
     await output(operator(us, "access grant user/dev write shop/"));
     await output(operator(us, "access grant user/dev write jobs/"));
     const [{ Token }, key] = [await created("token"), await created("key")];

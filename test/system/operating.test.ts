@@ -37,7 +37,7 @@ describe("the operator's view of a region", () => {
     const waited = await holdfast("cluster", "wait");
     for (const nodeId of [second, third]) await untilShown(nodeId, "sealed", false);
 
-    const { stdout } = await holdfast("cluster", "status", "--output", "json");
+    const { stdout } = await holdfast("status", "--output", "json");
 
     assert.deepEqual([waited.exitCode, waited.stdout], [0, "Every member is ready.\n"]);
     const { Members } = JSON.parse(stdout) as { readonly Members: readonly Row[] };
@@ -71,7 +71,7 @@ describe("the operator's view of a region", () => {
 
     const early = await holdfast("cluster", "wait", "--timeout", "1", "--output", "json");
     await untilShown(second, "sealed", true);
-    const { stdout } = await holdfast("cluster", "status");
+    const { stdout } = await holdfast("status");
     const [exitCode, problems] = await doctor("--config", configOf(second));
     const waiting = holdfast("cluster", "wait");
     await holdfast("unseal", "--node", second);

@@ -175,15 +175,15 @@ describe("a boto3 program with only a service account token", function () {
     });
     for (const line of [
       `provider put cluster --issuer ${issuer} --audience holdfast --keys ${keys}`,
-      "role create shop",
-      `role trust shop --file ${file("trust.json", trust)}`,
+      "create role/shop",
+      `update role/shop --trust ${file("trust.json", trust)}`,
       `policy put shop --file ${file("policy.json", policy)}`,
       "policy attach shop role/shop",
     ]) {
       await holdfast(lost, `access ${line}`);
     }
     await until("the other region has the role", async () =>
-      (await holdfast(survivor, "access role show shop")).includes("policy/shop"),
+      (await holdfast(survivor, "access show role/shop")).includes("policy/shop"),
     );
     startPod();
     await untilReading("first");

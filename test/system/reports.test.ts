@@ -50,7 +50,7 @@ describe("reports of a region", () => {
 
   it("takes a token for its ID", async () => {
     const search = (text: string) => holdfast("audit", "search", "--principal", text);
-    await holdfast("access", "user", "create", "leaker");
+    await holdfast("access", "create", "user/leaker");
     const created = await holdfast("access", "token", "create", "user/leaker", "-o", "json");
     const { Token: token, TokenId: id } = JSON.parse(created.stdout) as {
       Token: string;

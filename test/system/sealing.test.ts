@@ -124,7 +124,7 @@ describe("a region whose keys people open", () => {
     await assertSealed();
     assert.equal(statSync(nodeSocketOf(join(folder.path, "rows"))).mode & 0o777, 0o600);
 
-    const run = await holdfast(["init", "--shares", "3", "--threshold", "2", "--yes"]);
+    const run = await holdfast(["cluster", "init", "--shares", "3", "--threshold", "2", "--yes"]);
 
     assert.equal(run.exitCode, 0, run.stderr);
     shares = (JSON.parse(run.stdout) as { readonly Shares: readonly string[] }).Shares;

@@ -193,7 +193,7 @@ export function holdfastCommand(region: TestRegion): SecretClient {
       await call("put", name, ...valueWords(value));
     },
     get: async (name) => jsonValue(await call("get", name)),
-    describe: async (name) => described(await call("describe", name)),
+    describe: async (name) => described(await call("show", name)),
     list: async (prefix) => namesIn(await call("list", "--filter", `name=${prefix}`)),
     delete: async (name) => {
       await call("delete", name);

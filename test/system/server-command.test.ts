@@ -335,10 +335,7 @@ describe("holdfast server", () => {
 
     const running = await restored.start(withKey).ready();
     restored.loadAdminEnv();
-    assert.match(
-      await restored.output("holdfast secret describe kept"),
-      /:123456789012:secret:kept/,
-    );
+    assert.match(await restored.output("holdfast secret show kept"), /:123456789012:secret:kept/);
     await restored.output(store.replace("kept", "since"));
     await running.stop();
     await restored.start(withKey).ready();

@@ -39,7 +39,7 @@ describe("a node's calls to webhooks, providers and databases", () => {
       await type("secret create db --value-stdin", JSON.stringify({ ...place, ...login }));
       await type(`webhook create hook --url ${receiver.url}`);
       await type(`access provider put ci --issuer ${provider.issuer} --audience holdfast`);
-      await type("access role create job");
+      await type("access create role/job");
       await type("access provider bind ci role/job --claim sub=job");
       const HOLDFAST_TOKEN = await provider.workloadToken("job");
 

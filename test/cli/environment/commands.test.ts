@@ -449,7 +449,7 @@ describe("an environment on the command line", () => {
   it("keeps the results of a project of version 1, and names the new way", async () => {
     const space = new Workspace(node);
     await space.store({ "dev/FLAGS": '{"a":1}', "dev/db": '{"host":"h"}', "dev2/B": "2" });
-    await space.ok("project init APP/dev/");
+    space.write("holdfast.yaml", "version: 1\nenvironments:\n  dev: { fromPrefix: [APP/dev/] }\n");
     space.write("a.env", "A=\n");
 
     assert.deepEqual(await space.variables(), { a: "1", host: "h" });

@@ -73,7 +73,7 @@ describe("values that move between Holdfast and other programs", () => {
   it("get their tags from a repeated copy, which names what it leaves out", async () => {
     const space = Workspace.project(node);
     await space.store({ "a/key": "hunter2", "b/key": "hunter2" });
-    await space.ok("secret tag APP/a/key team=shop");
+    await space.ok("secret update APP/a/key --tag team=shop");
     const copy = "copy APP/a/ APP/b/ --yes --with-tags";
     const target = () => node.client.describeSecret({ secretId: `${space.app}/b/key` });
     const { versionIdsToStages } = await target();

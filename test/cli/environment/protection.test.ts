@@ -53,7 +53,7 @@ describe("a command that writes", () => {
   ];
   const importing = "import secrets.json --prefix= --existing overwrite";
   const alsoRejected = [
-    "secret untag APP/prod/.environment holdfast:environment",
+    "secret update APP/prod/.environment --untag holdfast:environment",
     "apply changes.json",
     importing,
     "unset -e APP/prod/ PORT",

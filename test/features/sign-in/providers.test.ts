@@ -157,7 +157,7 @@ describe("single sign-on", () => {
     assert.equal(await login.ending, 0, login.stderr);
     const read = () => runHoldfast(["secret", "get", "staff/key"], { environment });
     assert.match((await read()).stdout, /SecretString\W+v\b/);
-    await node.holdfast("access provider end-sessions company DANA@example.com");
+    await node.holdfast("access end-sessions company:person/DANA@example.com");
     assert.match(
       (await read()).stderr,
       /^The security token .* Sign in again with "holdfast login"/,
@@ -194,7 +194,7 @@ describe("single sign-on", () => {
   it("fails to offboard, or to end the sessions of, a name that matches nobody", async () => {
     for (const line of [
       "offboard company:person/",
-      "provider end-sessions company ",
+      "end-sessions company:person/",
       "people company:person/",
     ]) {
       const { exitCode, stdout, stderr } = await run(`access ${line}dnaa@example.com`);
@@ -211,7 +211,7 @@ describe("single sign-on", () => {
     const leaver = await node.user("leaver");
     const policyDocument = policyText({ Effect: "Allow", Action: "*", Resource: "*" });
     await node.client.putPolicy({ holder: "user/leaver", policyName: "all", policyDocument });
-    await node.holdfast("access user create service");
+    await node.holdfast("access create user/service");
     const trustPolicy = trusting(iam("user/service"));
     await node.client.createPrincipal({ principal: "role/reader", trustPolicy });
     await node.holdfast("access grant role/reader read own/");
@@ -233,7 +233,7 @@ describe("single sign-on", () => {
   });
 
   it("records a token that is bound by address, and rejects it after the offboarding", async () => {
-    await node.holdfast("access role create ops");
+    await node.holdfast("access create role/ops");
     await node.holdfast("access grant role/ops read own/");
     await node.holdfast("access provider bind company role/ops --claim email=jo@example.com");
     const token = await provider.jwt({

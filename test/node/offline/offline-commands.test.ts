@@ -331,7 +331,7 @@ describe("the command line for what is at rest", () => {
     const { backup, path } = place;
     const holdfast = (line: string, stdin?: string) => runHoldfast(line.split(" "), { stdin });
 
-    const verified = await holdfast(`backup verify ${backup} --root-key-file ${place.rootKey}`);
+    const verified = await holdfast(`backup verify ${backup} --unseal-file ${place.rootKey}`);
     assert.equal(verified.stderr, "");
     assert.equal(verified.exitCode, 0);
     assert.match(verified.stdout, /^Secrets +8$/m);

@@ -69,7 +69,7 @@ export class Company implements AsyncDisposable {
     const joining = ["region", "join", String(Ticket), "--yes"];
     const { stdout, stderr } = await this.#run(standby, joining, ownToken);
     assert.match(stdout, /standby/, stderr);
-    await this.json(primary, "access user create shop");
+    await this.json(primary, "access create user/shop");
     await this.json(primary, "access grant user/shop read shop/");
     writeFileSync(this.at("shop.env"), variables.map((name) => `${name}=value\n`).join(""));
     await this.json(primary, "import shop.env -e shop/ --yes");
