@@ -1,28 +1,17 @@
 // The command-line reference, from the definitions that `--help` prints.
 import type { Command } from "commander";
 import { buildProgram } from "../../src/cli/program.ts";
-import { CliCommand, listedCommands } from "../../src/cli/core/command.ts";
-import { code, table } from "./pages.ts";
+import { listedCommands } from "../../src/cli/core/command.ts";
+import { code } from "./pages.ts";
 
 const program = await buildProgram(() => true);
 
 export function commandReference(): string {
-  const groups = subcommands(program).flatMap((command) => [
+  const groups = program.commands.flatMap((command) => [
     `## ${command.name()}`,
     ...entries(command, program.name(), new Set()),
   ]);
-  const others = ["## Other spellings", table(["Also runs", "Listed as"], replaced(program))];
-  return ["## Global options", parameters(program), ...groups, ...others].join("\n\n");
-}
-
-/** The commands that no help lists. */
-function replaced(parent: Command): string[][] {
-  return parent.commands.flatMap((each) => {
-    const { path, replacement } = each as CliCommand;
-    const former = each.aliases().map((name) => [path.replace(/\S+$/, name), `holdfast ${path}`]);
-    const rows = replacement === undefined ? former : [[path, replacement]];
-    return [...rows.map((row) => row.map(code)), ...replaced(each)];
-  });
+  return ["## Global options", parameters(program), ...groups].join("\n\n");
 }
 
 export const commandTableFile = "src/contract/commands/command-table.ts";
@@ -33,16 +22,13 @@ export function commandTable(): string {
     const operands = registeredArguments.map((each) => (each.variadic ? "...Word[]" : "Word?"));
     const names = (kind: "value" | "switch"): string =>
       options
-        // An earlier spelling has no description. Messages may name other hidden flags.
-        .filter(
-          ({ description, required }) => description !== "" && required === (kind === "value"),
-        )
+        .filter(({ hidden, required }) => !hidden && required === (kind === "value"))
         .map((each) => each.name().replaceAll(/-(.)/g, (_, first: string) => first.toUpperCase()))
         .map((name) => `"${name}"`)
         .join(" | ") || "never";
     return `  "${path}": [[${operands.join(", ")}], ${names("value")}, ${names("switch")}];\n`;
   });
-  return `// Each listed command's arguments, flags with a value, and flags without one.
+  return `// Each command's arguments, flags with a value, and flags without one.
 // \`npm run docs\` writes this file from the command line's definitions.
 type Word = string | number;
 
@@ -53,7 +39,7 @@ ${rows.join("")}}
 
 function entries(command: Command, parent: string, seen: Set<string>): string[] {
   const path = `${parent} ${command.name()}`;
-  const inner = subcommands(command);
+  const inner = command.commands;
   if (inner.length > 0) return inner.flatMap((each) => entries(each, path, seen));
   const usage = command.registeredArguments.map((argument) => {
     const name = `${argument.name()}${argument.variadic ? "..." : ""}`;
@@ -61,11 +47,6 @@ function entries(command: Command, parent: string, seen: Set<string>): string[] 
   });
   const heading = `**${code([path, ...usage].join(" "))}**: ${plain(command.description())}`;
   return [heading, parameters(command, seen)].filter((part) => part !== "");
-}
-
-function subcommands(command: Command): Command[] {
-  const visible = command.createHelp().visibleCommands(command);
-  return visible.filter((each) => each.name() !== "help");
 }
 
 /** Options in `seen` are only named, so that a shared option is described once per section. */

@@ -1,11 +1,11 @@
 // The command line as a whole: top-level commands, global options, and how a failure is reported.
 // Commands are declared in commands/, and a file there loads only when the arguments name it.
 import { debuglog } from "node:util";
-import { Command, CommanderError, Help, Option } from "commander";
+import { Command, CommanderError, Option, type Help } from "commander";
 import { packageVersion } from "../base/package-folder.ts";
 import { hasColour, printEscaped, styled } from "../base/terminal.ts";
 import { quotedCommand } from "../contract/commands/remedy.ts";
-import { CliCommand, group, isListed, subcommand } from "./core/command.ts";
+import { CliCommand, group, subcommand } from "./core/command.ts";
 import { findFolderParameters } from "./core/folder-parameters.ts";
 import { exitCodes, reportUsage, UsageError } from "./core/errors.ts";
 import { formatOf, formats, printWarning } from "./core/output.ts";
@@ -96,12 +96,6 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     backup: ["create, verify and restore backups", () => import("./commands/backup.ts")],
     region: ["link regions, fail over and fail back", () => import("./commands/region.ts")],
   },
-};
-
-/** They run, but no help lists them. */
-const unlisted: Record<string, Loader> = {
-  init: seal,
-  project: () => import("./commands/project.ts"),
 };
 
 /** These guesses can mean only one command, so they run it. No help lists them. */
@@ -346,20 +340,15 @@ export async function buildProgram(isNeeded: (name: string) => boolean): Promise
     .on("option:help-all", () => {
       program.configureHelp(helpStyle).addHelpText("after", footer).help();
     });
-  const add = async (name: string, load: Loader): Promise<Command> => {
-    const declared = isNeeded(name) ? (await load()).commands : [];
-    const command = declared.find(({ path }) => path === name) ?? group(name, "");
-    program.addCommand(command);
-    addSubcommands(command, name, declared);
-    return command;
-  };
   for (const [heading, entries] of Object.entries(topLevel)) {
     for (const [name, [summary, load]] of Object.entries(entries)) {
-      const command = (await add(name, load)).summary(summary).helpGroup(heading);
+      const declared = isNeeded(name) ? (await load()).commands : [];
+      const command = declared.find(({ path }) => path === name) ?? group(name, "");
+      program.addCommand(command.summary(summary).helpGroup(heading));
+      addSubcommands(command, name, declared);
       if (command.description() === "") command.description(summary);
     }
   }
-  for (const [name, load] of Object.entries(unlisted)) if (isNeeded(name)) await add(name, load);
   configure(program);
   return program.configureHelp({ ...helpStyle, formatHelp: shortHelp });
 }
@@ -372,17 +361,12 @@ function addSubcommands(parent: Command, path: string, declared: readonly CliCom
   }
 }
 
-const plainHelp = new Help();
-
-/** Earlier spellings are aliases or have a replacement, and no help shows them. */
 const helpStyle: Partial<Help> = {
   styleTitle: (text) => styled("stdout", "bold", text),
   styleSubcommandTerm: (text) => styled("stdout", "cyan", text),
   styleOptionTerm: (text) => styled("stdout", "cyan", text),
-  visibleCommands: (command) =>
-    command.commands.filter((each) => isListed(each) && !(each as CliCommand).isHidden),
-  subcommandTerm: (command) => plainHelp.subcommandTerm(command).replace(/^(\S+?)\|\S+/, "$1"),
-  commandUsage: (command) => plainHelp.commandUsage(command).replace(/\|[\w-]+ /, " "),
+  // Without "help", which Commander would add to every group.
+  visibleCommands: ({ commands }) => [...commands],
 };
 
 /** Commander does not pass its settings on to commands that were added with `addCommand`. */

@@ -18,11 +18,6 @@ const requests: readonly (readonly [line: string, operation: string, request: ob
   ],
   ["create group/all --path /ci/", "CreateGroup", { group: "group/all", path: "/ci/" }],
   ["show group/all", "DescribeGroup", { group: "group/all" }],
-  [
-    "policy create read --file FOLDER/policy --path /ci/ --tag a=b",
-    "CreatePolicy",
-    { policyName, policyDocument: policy, path: "/ci/", tags },
-  ],
   ["policy tag read --tag a=b --untag c", "TagPolicy", { policyName, tags, removeTags: ["c"] }],
   ["policy holders read", "ListPolicyHolders", { policyName }],
   [

@@ -221,7 +221,7 @@ describe("holdfast, the command", () => {
     ["secret put db --value=hunter2", 2, /^Cannot take a value from the command line/],
     ["secret put db", 2, /^No value was given: use --value-file or --value-stdin\. /],
     ["secret create db --binary", 2, /^There are no bytes to store: use --value-file or/],
-    ["secret update db --binary --description x", 2, /^There are no bytes to store/],
+    ["secret update db --value hunter2", 2, /^Cannot take a value from .*"holdfast secret put /],
     [
       "secret get evil",
       1,

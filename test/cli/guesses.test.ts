@@ -1,6 +1,8 @@
 // What people type who know another tool, and the command or flag to which the error leads.
 import assert from "node:assert/strict";
-import { describe, it } from "mocha";
+import { after, before, describe, it } from "mocha";
+import { CommandBench } from "./command-bench.ts";
+import { deletedSpellings } from "./deleted-spellings.ts";
 import { runHoldfast } from "./run-holdfast.ts";
 
 const guesses: Readonly<Record<string, string>> = {
@@ -110,4 +112,21 @@ describe("a wrong guess", () => {
     assert.equal(error.Code, "usage");
     assert.match(error.Hint, /holdfast secret delete SECRET/);
   });
+});
+
+describe("a deleted spelling", () => {
+  let bench: CommandBench;
+  before(async () => {
+    bench = await CommandBench.open(() => Promise.resolve({}));
+  });
+  after(() => bench[Symbol.asyncDispose]());
+
+  for (const [spelling, rest, advice] of deletedSpellings) {
+    it(`${spelling} calls nothing, and leads to its twin`, async () => {
+      const { exitCode, stdout, stderr } = await bench.holdfast(`${spelling} ${rest}`.trim());
+
+      assert.deepEqual([exitCode, stdout, bench.requests], [2, "", []], stderr);
+      assert.ok(stderr.includes(advice), stderr);
+    });
+  }
 });

@@ -67,20 +67,6 @@ describe("--help", () => {
     assert.match(stdout, /"holdfast help all"/);
     assert.match(all.stdout, /^Recover from failures:\n {2}backup /m);
     assert.match(all.stdout, /--token-file[^]*HOLDFAST_ENDPOINT +host:port/);
-    assert.doesNotMatch(all.stdout, /^ {2}(?:init|project) /m);
-  });
-
-  it("shows one spelling, and names it in the help of another", async () => {
-    const [key, tokens, former] = await Promise.all(
-      ["help key", "access token --help", "rotation run --help"].map((line) =>
-        runHoldfast(line.split(" "), {}),
-      ),
-    );
-
-    assert.match(key?.stdout ?? "", /^ {2}show <kms-key> /m);
-    assert.doesNotMatch(key?.stdout ?? "", /describe|schedule-deletion|\|/);
-    assert.doesNotMatch(tokens?.stdout ?? "", /\b(?:on|off)\b <|\|/);
-    assert.match(former?.stdout ?? "", /^The current spelling is: holdfast secret rotate SECRET$/m);
   });
 
   it("does not load grpc-js", () => {

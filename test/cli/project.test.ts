@@ -1,18 +1,10 @@
 // The project file and the overrides of `holdfast run`, as real processes against a real node.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import {
-  chownSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { chownSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
-import { parseProject, projectText } from "../../src/cli/run/project-file.ts";
+import { parseProject } from "../../src/cli/run/project-file.ts";
 import { Background, holdfast } from "./background.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 
@@ -202,19 +194,6 @@ describe("holdfast run in a project", () => {
     await watching.prints(/mine,2/);
     assert.match(watching.stderr, /a change to B\.\n/);
   });
-
-  it("writes the file with project init, and replaces one only with --force", async () => {
-    const words = ["project", "init", "shop/staging/", "staging=other", "dev=shop/dev/app"];
-
-    const declined = await finished(words, root);
-
-    assert.equal(declined.ending, 1);
-    assert.match(declined.stderr, /it exists.*--force/);
-    assert.equal(readFileSync(file, "utf8"), twoEnvironments);
-    assert.equal((await finished([...words, "--upcase", "--force"], root)).ending, 0);
-    assert.equal((await run("")).stdout, "stage,,c\n");
-    assert.equal((await run("--environment dev")).stdout, "dev,b,\n");
-  });
 });
 
 describe("a project file", () => {
@@ -245,15 +224,4 @@ describe("a project file", () => {
       assert.throws(() => parseProject(text), /^(?![^]*hunter2)/);
     });
   }
-
-  it("is written only for arguments that name secrets", () => {
-    for (const source of ["", "*", "dev=", "dev=a b", "__proto__=a"]) {
-      assert.throws(
-        () => projectText([source], undefined),
-        /is not \[ENVIRONMENT=\]SECRET/,
-        source,
-      );
-    }
-    assert.equal(parseProject(projectText(["shop/2024/"], undefined)).default, "2024");
-  });
 });

@@ -41,16 +41,6 @@ describe("holdfast, the commands for secrets", () => {
       policy,
     ],
     ["secret policy delete db", "DeleteResourcePolicy", { secretId: "db" }],
-    [
-      "secret policy validate --policy-file FOLDER/policy",
-      "ValidateResourcePolicy",
-      { resourcePolicy: policy },
-    ],
-    [
-      "secret policy validate db --policy-file FOLDER/policy",
-      "ValidateResourcePolicy",
-      { secretId: "db", resourcePolicy: policy },
-    ],
     ["secret rotate db", "RotateSecret", { secretId: "db" }],
     [
       "secret rotate db --function f --every 30 --duration 3h --later --role r --metadata a=b",
@@ -161,7 +151,6 @@ describe("holdfast, the commands for secrets", () => {
       /^Unknown command 'gte'\. "holdfast secret policy" has show, put, delete\. See "holdfast secret policy --help"\.\n$/,
     ],
     ["secret policy put db", 2, /^Expected one policy: use --file FILE/],
-    ["secret policy put db --policy-stdin --policy-file x", 2, /^Expected one policy: /],
     [
       "secret policy put db --file /no/such",
       2,
@@ -269,16 +258,6 @@ describe("holdfast, the commands for secrets", () => {
     assert.deepEqual([some.stdout, none.stdout], [policy, ""]);
   });
 
-  it("shows what is wrong with a policy, and ends with 1", async () => {
-    const line = "secret policy validate bad --policy-file FOLDER/policy";
-
-    const { stdout, stderr, exitCode } = await bench.holdfast(line);
-
-    assert.match(stdout, /│ PolicyValidationPassed +│ false +│/);
-    assert.match(stdout, /│ GRAMMAR +│ It is no policy\. +│/);
-    assert.deepEqual([exitCode, stderr], [1, ""]);
-  });
-
   it("shows how far copies of a secret are", async () => {
     const { stdout } = await bench.holdfast("secret replicate db eu-west-1");
 
@@ -311,16 +290,11 @@ function answer(operation: string, request: Asked): Promise<object> {
   if (secretId === "unsure" || operation === "PromoteMember") {
     return Promise.reject(refuseCall("outcome_unknown", { reason: "timed_out" }));
   }
-  const isBad = secretId === "bad";
   const answers: Record<string, object> = {
     ListRegions: { regions: [{ region: "eu-west-1" }, { region: "us-east-2" }] },
     ListSecrets: paged(request, "secretList") ?? {},
     BatchGetSecretValue: paged(request, "secretValues") ?? batch(request),
     GetResourcePolicy: { name: "db", ...(secretId === "bare" ? {} : { resourcePolicy: policy }) },
-    ValidateResourcePolicy: {
-      policyValidationPassed: !isBad,
-      validationErrors: isBad ? [{ checkName: "GRAMMAR", errorMessage: "It is no policy." }] : [],
-    },
     ReplicateSecretToRegions: {
       arn,
       replicationStatus: [{ region: "eu-west-1", status: "InProgress" }],

@@ -6,13 +6,13 @@ import type { Command } from "commander";
 import { before, describe, it } from "mocha";
 import { readPages } from "../../scripts/docs/pages.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { isListed, subcommand } from "../../src/cli/core/command.ts";
+import { subcommand } from "../../src/cli/core/command.ts";
 import { buildProgram } from "../../src/cli/program.ts";
 import { commandLine } from "../../src/contract/commands/remedy.ts";
 
 const root = packageFolder();
 
-/** The first word of a command line that is misspelled, or is an earlier spelling. */
+/** The first word of a command line that is misspelled. */
 function faultIn(program: Command, line: string): string | undefined {
   let at = program;
   for (const word of line.split(/\s+/)) {
@@ -26,7 +26,6 @@ function faultIn(program: Command, line: string): string | undefined {
     const inner = subcommand(at, word);
     // Prose, or the value of a global option.
     if (inner === undefined) return at === program ? undefined : word;
-    if (inner.name() !== word || !isListed(inner)) return word;
     at = inner;
   }
   return undefined;
@@ -71,7 +70,7 @@ describe("the commands that Holdfast shows", () => {
     assert.equal(faults.join("\n"), "");
   });
 
-  it("would fail that test with an earlier spelling or a wrong flag", () => {
+  it("would fail that test with a wrong command or flag", () => {
     const lines = ["secret describe x", "rotation run x", "key list --marker x", "key list --x"];
 
     const faults = lines.map((line) => faultIn(program, line));

@@ -5,16 +5,14 @@ import {
   collect,
   collectTag,
   command,
-  formerOption,
   group,
-  lifetimeOptions,
+  lifetimeOption,
   untagOption,
-  type CliCommand,
   type KeyValue,
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { readText, warnOfPolicy } from "../core/input.ts";
-import { printWarning, reply, type Output } from "../core/output.ts";
+import { printWarning, reply } from "../core/output.ts";
 import { principalArgument } from "./access-policies.ts";
 import { signOnOptions, signOnRequest, type SignOnOptions } from "./access-sign-on.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
@@ -68,15 +66,11 @@ export const credentialCommands = [
       reply("CreateAccessKeyResponse", await client.createAccessKey({ principal })),
     ),
 
-  ...lifecycleCommands("key").map((each) =>
-    each.replacedBy(`holdfast ${each.path.replace("key", "token")}`),
-  ),
-
   group("access token", "manage the tokens and access keys of users and roles"),
 
   command("access token create", "create a token; it is shown only once", "user/alice --for 30d")
     .argument(...principalArgument)
-    .addOptions(lifetimeOptions("its lifetime, such as 12h or 30d; unlimited by default"))
+    .addOption(lifetimeOption("its lifetime, such as 12h or 30d; unlimited by default"))
     .option("--description <text>", "a description")
     .call(async (client, principal: string, options: { for?: number; description?: string }) => {
       const request = {
@@ -87,7 +81,30 @@ export const credentialCommands = [
       return reply("CreateTokenResponse", await client.createToken(request));
     }),
 
-  ...lifecycleCommands("token"),
+  command("access token list", "list a principal's access keys and tokens", "role/shop")
+    .argument(...principalArgument)
+    .call(async (client, principal: string) => {
+      const dates = ["CreatedDate", "LastUsedDate", "ExpiresDate"];
+      return reply("ListCredentialsResponse", await client.listCredentials({ principal }), {
+        columns: ["Credentials", "Kind", "Id", "Active", ...dates, "Description"],
+      });
+    }),
+
+  ...(
+    [
+      ["disable", false, "disable a token or an access key", "Deactivated"],
+      ["enable", true, "enable a token or an access key again", "Activated"],
+      ["delete", undefined, "revoke a token or an access key permanently", "Deleted"],
+    ] as const
+  ).map(([verb, active, description, done]) =>
+    command(`access token ${verb}`, description, "role/shop ID")
+      .argument(...principalArgument)
+      .argument("<id>", 'its ID, from "access token list"')
+      .call(async (client, principal: string, id: string) => {
+        const message = await changeCredential(client, { principal, id, active });
+        return reply("DeleteTokenResponse", message, `${done} ${id}.`);
+      }),
+  ),
 
   command(
     "access assume-role",
@@ -97,7 +114,7 @@ export const credentialCommands = [
   )
     .argument("<role>", "the role's name or ARN")
     .option("--session-name <name>", "identifies the session in the audit log", "holdfast")
-    .addOptions(lifetimeOptions("15m to 12h; 1h by default", "--duration"))
+    .addOption(lifetimeOption("15m to 12h; 1h by default"))
     .option("--policy <file>", "a session policy that further limits the permissions")
     .option("--external-id <text>", "the external ID, if the trust policy requires one")
     .option("--tag <key=value>", "a session tag; repeatable", collectTag)
@@ -217,7 +234,6 @@ export const credentialCommands = [
     }),
 
   command("access provider show", "show a provider and its bindings", "github")
-    .alias("describe")
     .argument(...providerArgument)
     .call(async (client, name: string) => {
       const message = await client.describeIdentityProvider({ provider: idOf("provider", name) });
@@ -236,7 +252,6 @@ export const credentialCommands = [
     .option("--thumbprint <sha1>", "replaces the thumbprints; repeatable", collect)
     .option("--tag <key=value>", "a tag to add or replace; repeatable", collectTag)
     .option(...untagOption)
-    .addOption(formerOption("--remove-tag <key>", "untag").argParser(collect))
     .addOptions(trustOptions)
     .call(async (client, name: string, options: ProviderChanges) => {
       const message = await client.updateIdentityProvider({
@@ -275,18 +290,6 @@ export const credentialCommands = [
       const message = await client.deleteIdentityProvider({ provider });
       return reply("DeleteIdentityProviderResponse", message, `Deleted ${provider}.`);
     }),
-
-  command(
-    "access provider end-sessions",
-    "revoke the sessions that one person began, in every role",
-    "corp dana@example.com",
-  )
-    .replacedBy(commandLine("access end-sessions", "PROVIDER:person/NAME"))
-    .argument(...providerArgument)
-    .argument("<subject>", 'their address or subject, as "access people" shows it')
-    .call((client, ...[name, subject, , self]: [string, string, object, Command]) =>
-      endPersonSessions(client, name, subject, self),
-    ),
 
   command(
     "access provider bind",
@@ -349,35 +352,20 @@ function describeNextStep(
   );
 }
 
-export async function endPersonSessions(
-  client: HoldfastClient,
-  provider: string,
-  subject: string,
-  self: Command,
-): Promise<Output> {
-  const principal = idOf("provider", provider);
-  const message = await client.endSessions({ principal, subject });
-  const text = `Revoked any sessions that ${principal} started for ${subject}. New ones may start.`;
-  if (message.unmatched !== undefined) printWarning(message.unmatched, self);
-  const isFailure = message.unmatched !== undefined;
-  return reply("EndSessionsResponse", message, { text, isFailure });
-}
-
 async function read(file: string | undefined, what: string): Promise<string | undefined> {
   return file === undefined ? undefined : readText(file, { what, limitBytes: 65_536 });
 }
 
-export function idOf(kind: "user" | "role" | "group" | "provider", name: string): string {
+export function idOf(kind: "role" | "group" | "provider", name: string): string {
   return name.includes("/") ? name : `${kind}/${name}`;
 }
 
 /** Without `active`, it deletes the token or access key. */
 function changeCredential(
   client: HoldfastClient,
-  kind: "key" | "token",
   { principal, id, active }: { principal: string; id: string; active: boolean | undefined },
 ): Promise<object> {
-  if (kind === "key" || /^(?:HFKA|AKIA)[A-Z0-9]{16}$/.test(id)) {
+  if (/^(?:HFKA|AKIA)[A-Z0-9]{16}$/.test(id)) {
     return active === undefined
       ? client.deleteAccessKey({ principal, accessKeyId: id })
       : client.updateAccessKey({ principal, accessKeyId: id, active });
@@ -385,35 +373,4 @@ function changeCredential(
   return active === undefined
     ? client.deleteToken({ principal, tokenId: id })
     : client.updateToken({ principal, tokenId: id, active });
-}
-
-function lifecycleCommands(kind: "key" | "token"): CliCommand[] {
-  const verbs = [
-    ["disable", ["off"], false, "disable a token or an access key", "Deactivated"],
-    ["enable", ["on"], true, "enable a token or an access key again", "Activated"],
-    ["delete", [], undefined, "revoke a token or an access key permanently", "Deleted"],
-  ] as const;
-  return [
-    command(`access ${kind} list`, "list a principal's access keys and tokens", "role/shop")
-      .argument(...principalArgument)
-      .call(async (client, principal: string) => {
-        const dates = ["CreatedDate", "LastUsedDate", "ExpiresDate"];
-        return reply("ListCredentialsResponse", await client.listCredentials({ principal }), {
-          columns: ["Credentials", "Kind", "Id", "Active", ...dates, "Description"],
-        });
-      }),
-    ...verbs.map(([verb, aliases, active, description, done]) =>
-      command(`access ${kind} ${verb}`, description, "role/shop ID")
-        .aliases(aliases)
-        .argument(...principalArgument)
-        .argument("<id>", 'its ID, from "access token list"')
-        .call(async (client, principal: string, id: string) =>
-          reply(
-            "DeleteTokenResponse",
-            await changeCredential(client, kind, { principal, id, active }),
-            `${done} ${id}.`,
-          ),
-        ),
-    ),
-  ];
 }

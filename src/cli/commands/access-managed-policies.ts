@@ -1,63 +1,22 @@
-// `holdfast access policy`: what only shared policies have: a path, tags, versions and holders.
-// The AWS CLI has these commands too, so the help does not list them.
+// `holdfast access policy`: what only shared policies have: tags, versions and holders.
 import { maxFileBytes } from "../../base/text-file.ts";
 import { collectTag, command, group, untagOption, type KeyValue } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { printWarnings, readText } from "../core/input.ts";
 import { reply } from "../core/output.ts";
-import { commandLine } from "../../contract/commands/remedy.ts";
 
-export const pathOption = [
-  "--path <path>",
-  "a path in its ARN, such as /ci/; cannot be changed",
-] as const;
-const tagOption = ["--tag <key=value>", "a tag; repeatable", collectTag] as const;
-const fileOption = ["--file <file>", "the policy, in AWS's JSON policy language"] as const;
 const policyArgument = ["<policy>", "the policy's name"] as const;
 const versionArgument = ["<version>", "the version's ID, such as v2"] as const;
 const input = { what: "the policy", limitBytes: maxFileBytes.policy };
 
-interface CreateOptions {
-  readonly file: string;
-  readonly path?: string;
-  readonly description?: string;
-  readonly tag?: KeyValue[];
-}
-
 export const managedPolicyCommands = [
-  command(
-    "access policy create",
-    "create a shared policy; fails if it exists",
-    "read-payments --file policy.json",
-  )
-    .replacedBy(commandLine("access policy put", "NAME", { file: "FILE" }))
-    .argument("<name>", "the policy's name")
-    .requiredOption(...fileOption)
-    .option(...pathOption)
-    .option("--description <text>", "a description")
-    .option(...tagOption)
-    .call(async (client, policyName: string, options: CreateOptions) => {
-      const { file, path, description, tag: tags = [] } = options;
-      const policyDocument = await readText(file, input);
-      const message = await client.createPolicy({
-        policyName,
-        policyDocument,
-        path,
-        description,
-        tags,
-      });
-      printWarnings(message);
-      return reply("CreatePolicyResponse", message, `Created the policy ${policyName}.`);
-    }),
-
   command(
     "access policy tag",
     "add or remove a shared policy's tags",
     "read-payments --tag team=payments",
   )
-    .replacedBy("aws iam tag-policy")
     .argument(...policyArgument)
-    .option(...tagOption)
+    .option("--tag <key=value>", "a tag; repeatable", collectTag)
     .option(...untagOption)
     .call(async (client, policyName: string, options: { tag?: KeyValue[]; untag?: string[] }) => {
       const { tag: tags = [], untag: removeTags = [] } = options;
@@ -70,7 +29,6 @@ export const managedPolicyCommands = [
     "list the users, roles and groups that use a policy",
     "read-payments",
   )
-    .replacedBy("aws iam list-entities-for-policy")
     .argument(...policyArgument)
     .call(async (client, policyName: string) => {
       const message = await allPages("holders", (nextToken) =>
@@ -86,9 +44,8 @@ export const managedPolicyCommands = [
     "add a version; a policy can have five",
     "read-payments --file policy.json --use",
   )
-    .replacedBy("aws iam create-policy-version")
     .argument(...policyArgument)
-    .requiredOption(...fileOption)
+    .requiredOption("--file <file>", "the policy, in AWS's JSON policy language")
     .option("--use", "put it in force")
     .call(async (client, policyName: string, { file, use }: { file: string; use?: true }) => {
       const policyDocument = await readText(file, input);
@@ -103,7 +60,6 @@ export const managedPolicyCommands = [
     }),
 
   command("access policy version show", "show a version's document", "read-payments v1")
-    .replacedBy("aws iam get-policy-version")
     .argument(...policyArgument)
     .argument(...versionArgument)
     .call(async (client, policyName: string, versionId: string) =>
@@ -117,7 +73,6 @@ export const managedPolicyCommands = [
     ] as const
   ).map(([verb, method, description, state]) =>
     command(`access policy version ${verb}`, description, "read-payments v1")
-      .replacedBy(`aws iam ${verb === "use" ? "set-default" : "delete"}-policy-version`)
       .argument(...policyArgument)
       .argument(...versionArgument)
       .call(async (client, policyName: string, versionId: string) => {

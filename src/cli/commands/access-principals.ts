@@ -1,8 +1,8 @@
 // `holdfast access`: users, roles and groups.
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import { printEscaped } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { requireHolder } from "../core/bare-names.ts";
 import {
   collect,
@@ -10,16 +10,14 @@ import {
   command,
   group,
   untagOption,
-  type CliCommand,
   type KeyValue,
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { unlessDenied, UsageError } from "../core/errors.ts";
 import { readText, warnOfPolicy } from "../core/input.ts";
-import { reply, type Output } from "../core/output.ts";
+import { printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
-import { endPersonSessions, idOf, inlinePolicy } from "./access-credentials.ts";
-import { pathOption } from "./access-managed-policies.ts";
+import { idOf, inlinePolicy } from "./access-credentials.ts";
 import { principalArgument, withWarnings } from "./access-policies.ts";
 
 interface Settings {
@@ -33,85 +31,15 @@ interface Settings {
   readonly policy?: string[];
 }
 
-type Kind = "user" | "role" | "group";
-type Action = (
-  client: HoldfastClient,
-  id: string,
-  settings: Settings,
-  self: Command,
-) => Promise<Output>;
-
-interface Verb {
-  readonly description: string;
-  readonly example: string;
-  readonly argument: readonly [string, string];
-  /** Those for which `holdfast access KIND VERB NAME` is an earlier spelling. */
-  readonly kinds: readonly Kind[];
-  readonly options?: (declared: CliCommand) => CliCommand;
-  readonly action: Action;
-}
-
 const holderArgument = ["<holder>", "user/NAME, role/NAME or group/NAME"] as const;
 
-const verbs: Readonly<Record<string, Verb>> = {
-  create: {
-    description: "create a user, a role or a group, with no permissions",
-    example: "role/shop --trust trust.json",
-    argument: ["<name>", "user/NAME for a person, role/NAME for an application, or group/NAME"],
-    kinds: ["user", "role", "group"],
-    options: (declared) =>
-      withSettings(declared)
-        .option(...pathOption)
-        .option("--policy <policy>", "a policy to attach, such as auditor; repeatable", collect),
-    action: create,
-  },
-  show: {
-    description: "show a user, a role, or a group and its members",
-    example: "user/alice",
-    argument: holderArgument,
-    kinds: ["user", "role", "group"],
-    action: show,
-  },
-  update: {
-    description: "change the settings of a user or role, such as who may assume a role",
-    example: "role/shop --trust trust.json",
-    argument: principalArgument,
-    kinds: ["user", "role"],
-    options: (declared) =>
-      withSettings(declared)
-        .option(...untagOption)
-        .details("An empty --boundary or --description removes it."),
-    action: update,
-  },
-  disable: {
-    description: "disable a user or role; its credentials stop working",
-    example: "user/alice",
-    argument: principalArgument,
-    kinds: ["user", "role"],
-    action: setState("disabled"),
-  },
-  enable: {
-    description: "enable a user or role again",
-    example: "user/alice",
-    argument: principalArgument,
-    kinds: ["user", "role"],
-    action: setState("enabled"),
-  },
-  "end-sessions": {
-    description: "revoke the current sessions of a person, a user or a role",
-    example: "dana@example.com",
-    argument: ["<person>", "an address, user/NAME, role/NAME or PROVIDER:person/SUBJECT"],
-    kinds: ["user", "role"],
-    action: endSessions,
-  },
-  delete: {
-    description: "delete a user or role with its credentials, or an empty group",
-    example: "user/alice",
-    argument: holderArgument,
-    kinds: ["user", "role", "group"],
-    action: remove,
-  },
-};
+const settingOptions = [
+  new Option("--trust <file>", "a role's trust policy: who may assume it"),
+  new Option("--max-session <duration>", "a role's longest session: 1h to 12h").argParser(seconds),
+  new Option("--tag <key=value>", "a tag for policy conditions; repeatable").argParser(collectTag),
+  new Option("--boundary <policy>", "a shared policy to use as the permissions boundary"),
+  new Option("--description <text>", "a description"),
+];
 
 export const principalCommands = [
   command("access list", "list the users, roles and groups", "").call(async (client) => {
@@ -119,42 +47,57 @@ export const principalCommands = [
     return { json: { Groups: [], ...sections[0]?.json, ...sections[1]?.json }, sections };
   }),
 
-  ...Object.entries(verbs).flatMap(([name, verb]) => {
-    const { description, example, argument, kinds, options = (same) => same, action } = verb;
-    const declared = (path: string, ...line: [string]) =>
-      options(command(path, description, ...line));
-    return [
-      declared(`access ${name}`, example)
-        .argument(...argument)
-        .call(action),
-      ...kinds.map((kind) =>
-        declared(`access ${kind} ${name}`, "NAME")
-          .replacedBy(`holdfast access ${name} ${kind}/NAME`)
-          .argument(name === "create" ? "<name>" : `<${kind}>`, `the ${kind}'s name`)
-          .call((client, id: string, settings: Settings, self: Command) =>
-            action(client, idOf(kind, id), settings, self),
-          ),
-      ),
-    ];
-  }),
+  command(
+    "access create",
+    "create a user, a role or a group, with no permissions",
+    "role/shop --trust trust.json",
+  )
+    .argument("<name>", "user/NAME for a person, role/NAME for an application, or group/NAME")
+    .addOptions(settingOptions)
+    .option("--path <path>", "a path in its ARN, such as /ci/; cannot be changed")
+    .option("--policy <policy>", "a policy to attach, such as auditor; repeatable", collect)
+    .call(create),
 
-  group("access user", "manage users, the principals for people"),
-  group("access role", "manage roles, the principals for applications"),
+  command("access show", "show a user, a role, or a group and its members", "user/alice")
+    .argument(...holderArgument)
+    .call(show),
+
+  command(
+    "access update",
+    "change the settings of a user or role, such as who may assume a role",
+    "role/shop --trust trust.json",
+  )
+    .details("An empty --boundary or --description removes it.")
+    .argument(...principalArgument)
+    .addOptions(settingOptions)
+    .option(...untagOption)
+    .call(update),
+
+  command("access disable", "disable a user or role; its credentials stop working", "user/alice")
+    .argument(...principalArgument)
+    .call((client, principal: string) => setState(client, principal, "disabled")),
+
+  command("access enable", "enable a user or role again", "user/alice")
+    .argument(...principalArgument)
+    .call((client, principal: string) => setState(client, principal, "enabled")),
+
+  command(
+    "access end-sessions",
+    "revoke the current sessions of a person, a user or a role",
+    "dana@example.com",
+  )
+    .argument("<person>", "an address, user/NAME, role/NAME or PROVIDER:person/SUBJECT")
+    .call((client, id: string, _options: object, self: Command) => endSessions(client, id, self)),
+
+  command(
+    "access delete",
+    "delete a user or role with its credentials, or an empty group",
+    "user/alice",
+  )
+    .argument(...holderArgument)
+    .call(remove),
+
   group("access group", "add and remove the members of groups"),
-
-  ...(["user", "role", "group"] as const).map((kind) =>
-    command(`access ${kind} list`, `list ${kind === "group" ? "groups" : "users and roles"}`, "")
-      .replacedBy(commandLine("access list"))
-      .call(kind === "group" ? listGroups : listPrincipals),
-  ),
-
-  command("access role trust", "set who may assume the role", "shop --file trust.json")
-    .replacedBy(commandLine("access update", "role/NAME", { trust: "FILE" }))
-    .argument("<role>", "the role's name")
-    .requiredOption("--file <file>", "the trust policy, in AWS's JSON policy language")
-    .call((client, name: string, { file }: { file: string }) =>
-      update(client, idOf("role", name), { trust: file }),
-    ),
 
   ...(
     [
@@ -178,15 +121,6 @@ export const principalCommands = [
       }),
   ),
 ];
-
-function withSettings(declared: CliCommand): CliCommand {
-  return declared
-    .option("--trust <file>", "a role's trust policy: who may assume it")
-    .option("--max-session <duration>", "a role's longest session: 1h to 12h", seconds)
-    .option("--tag <key=value>", "a tag for policy conditions; repeatable", collectTag)
-    .option("--boundary <policy>", "a shared policy to use as the permissions boundary")
-    .option("--description <text>", "a description");
-}
 
 async function requestOf(principal: string, settings: Settings) {
   const { tag: tags = [], boundary, description, maxSession, trust } = settings;
@@ -255,19 +189,28 @@ async function update(client: HoldfastClient, id: string, settings: Settings): P
   return reply("UpdatePrincipalResponse", message, text);
 }
 
-function setState(state: "enabled" | "disabled"): Action {
-  return async (client, principal) => {
-    const request = { principal, disabled: state === "disabled", tags: [], removeTags: [] };
-    const message = await client.updatePrincipal(request);
-    return reply("UpdatePrincipalResponse", message, `${principal} is ${state}.`);
-  };
+async function setState(
+  client: HoldfastClient,
+  principal: string,
+  state: "enabled" | "disabled",
+): Promise<Output> {
+  const request = { principal, disabled: state === "disabled", tags: [], removeTags: [] };
+  const message = await client.updatePrincipal(request);
+  return reply("UpdatePrincipalResponse", message, `${principal} is ${state}.`);
 }
 
-async function endSessions(...[client, id, , self]: Parameters<Action>): Promise<Output> {
-  const [, provider, subject = ""] = /^([^:/]+):person\/(.+)/s.exec(id) ?? [];
-  if (provider !== undefined) return endPersonSessions(client, provider, subject, self);
-  const message = await client.endSessions({ principal: id });
-  return reply("EndSessionsResponse", message, `Revoked the sessions of ${id}.`);
+async function endSessions(client: HoldfastClient, id: string, self: Command): Promise<Output> {
+  const [, provider, subject] = /^([^:/]+):person\/(.+)/s.exec(id) ?? [];
+  if (provider === undefined) {
+    const message = await client.endSessions({ principal: id });
+    return reply("EndSessionsResponse", message, `Revoked the sessions of ${id}.`);
+  }
+  const principal = idOf("provider", provider);
+  const message = await client.endSessions({ principal, subject });
+  const text = `Revoked any sessions that ${principal} started for ${subject}. New ones may start.`;
+  if (message.unmatched !== undefined) printWarning(message.unmatched, self);
+  const isFailure = message.unmatched !== undefined;
+  return reply("EndSessionsResponse", message, { text, isFailure });
 }
 
 async function remove(client: HoldfastClient, id: string): Promise<Output> {

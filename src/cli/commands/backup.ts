@@ -13,7 +13,7 @@ import { planRestore, valueOf, type RestoreChoices } from "./backup-restore-plan
 import { words } from "./server-flags.ts";
 import { Writer } from "../changes/writer.ts";
 
-type UnsealOptions = UnsealChoice & Partial<Record<"unsealFile" | "keyFile", string>>;
+type UnsealOptions = Omit<UnsealChoice, "rootKeyFile"> & { readonly unsealFile?: string };
 type Options<Name extends string> = UnsealOptions & Partial<Record<Name, string>>;
 type ExtractOptions = Options<"versionId" | "stage"> & { readonly valueOnly?: true };
 type RestoreOptions = UnsealOptions & PlanOptions & RestoreChoices;
@@ -22,14 +22,11 @@ const backupArgument = [
   "<file>",
   "a file, - or s3://bucket/key; a directory or s3://bucket/prefix/ means its newest backup",
 ] as const;
-const alias = "the same as --unseal-file";
 const unsealOptions = [
   new Option(
     "--unseal-file <file>",
     "a key file, or a file with the passphrase or one share per line; - is stdin",
   ),
-  new Option("--root-key-file <file>", alias).conflicts("unsealFile"),
-  new Option("--key-file <file>", alias).conflicts(["unsealFile", "rootKeyFile"]),
   new Option("--unseal", "prompt for the passphrase or the shares"),
   new Option("--key-program <command>", "the key program, with its arguments").argParser(words),
   new Option("--config <file>", "a node's configuration, for its unseal sources and S3 settings"),
@@ -118,9 +115,8 @@ export const commands = [
     .call(restoreSecret, { otherRegions: [] }),
 ];
 
-function unsealChoiceOf(options: UnsealOptions): UnsealChoice {
-  const { unsealFile, keyFile, rootKeyFile, unseal, keyProgram, config } = options;
-  return { rootKeyFile: rootKeyFile ?? keyFile ?? unsealFile, unseal, keyProgram, config };
+function unsealChoiceOf({ unsealFile, unseal, keyProgram, config }: UnsealOptions): UnsealChoice {
+  return { rootKeyFile: unsealFile, unseal, keyProgram, config };
 }
 
 /** In the form of `secret get`. */

@@ -13,7 +13,7 @@ import type {
   InviteMemberResponse,
   ResumeClusterResponse,
 } from "../../generated/public-contract.ts";
-import { collect, command, lifetimeOptions } from "../core/command.ts";
+import { collect, command, lifetimeOption } from "../core/command.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
 import { confirm, confirmPlan, planOptions, yesOption, type PlanOptions } from "../core/input.ts";
@@ -25,9 +25,9 @@ import { makeAdministratorCommand } from "./cluster-administrator.ts";
 import { rotateCaCommand } from "./cluster-rotate-ca.ts";
 import { surveyRegion } from "./doctor-region.ts";
 import { exposedCommand } from "./cluster-exposed.ts";
-import { initCommand, statusCommand } from "./seal.ts";
+import { initCommand } from "./seal.ts";
 import { hostAndBasePort, joinCommand } from "./server-flags.ts";
-import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { arrangeBySituation } from "./situations.ts";
 import { oldNodesWarning } from "../../contract/old-nodes-warning.ts";
 
@@ -46,8 +46,7 @@ const forceWarning =
   "next failure, until enough voters return. If they never do, writes that only they had are lost.\n";
 
 const declared = [
-  statusCommand("cluster status").replacedBy(commandLine("status")),
-  initCommand("cluster init"),
+  initCommand,
 
   command("cluster members", "list the members and their replication progress", "").call(
     async (client) => {
@@ -83,7 +82,7 @@ const declared = [
   command("cluster add", "create a join token and print the command for the new node", "")
     .argument("[name]", "an ID that was never used; the next free one by default")
     .option("--learner", "keep it a learner until it is promoted or replaces a member")
-    .addOptions(lifetimeOptions("how long the join token is valid; 15m by default"))
+    .addOption(lifetimeOption("how long the join token is valid; 15m by default"))
     .call(async (client, nodeId: string | undefined, options: { learner?: true; for?: number }) => {
       const { learner, for: lifetimeSeconds } = options;
       const message = await client.inviteMember({ nodeId, learner, lifetimeSeconds });

@@ -5,7 +5,6 @@ import type { HoldfastClient } from "../../client/client.ts";
 import {
   collectTag,
   command,
-  formerOption,
   group,
   untagOption,
   wholeNumber,
@@ -14,7 +13,7 @@ import {
 import { allPages } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import {
-  policyOptions,
+  policyOption,
   readPolicy,
   warnOfPolicy,
   yesOption,
@@ -69,7 +68,6 @@ export const commands = [
     .option("--description <text>", "a description")
     .option("--tag <key=value>", "a tag; repeatable", collectTag)
     .option("--file <file>", "the key policy, in AWS's JSON policy language")
-    .addOption(formerOption("--policy-file <file>", "file"))
     .call(async (client, options: KeyOptions, self: Command) => {
       const { alias: aliasName, description, tag: tags, file } = options;
       const policy = file === undefined ? undefined : await readPolicy({ file });
@@ -81,7 +79,6 @@ export const commands = [
   command("key list", "list the region's keys, the default key first", "")
     .option("--limit <count>", "print one page of up to 1,000; all by default", wholeNumber)
     .option("--next-token <token>", "continue from a NextMarker")
-    .addOption(formerOption("--marker <token>", "nextToken"))
     .call(async (client, { limit, nextToken: first }: { limit?: number; nextToken?: string }) => {
       const page = (marker = first) => client.listKeys({ limit, marker });
       const message = await (limit === undefined ? allPages("keys", page, "nextMarker") : page());
@@ -91,7 +88,6 @@ export const commands = [
     }),
 
   command("key show", "show a key, with its versions, last use, grants and regions", example)
-    .alias("describe")
     .argument(...keyArgument)
     .call((client, keyId: string, _options: object, self: Command) => showKey(client, keyId, self)),
 
@@ -146,7 +142,6 @@ export const commands = [
     .call(rotateKey),
 
   command("key delete", "disable a key and destroy it after a waiting period", example)
-    .alias("schedule-deletion")
     .argument(...keyArgument)
     .option("--window <days>", "the waiting period, 7 to 30 days; 30 by default", days)
     .option("--force", "even if secrets or applications use it; their data is then lost")
@@ -162,7 +157,6 @@ export const commands = [
     }),
 
   command("key restore", "cancel a key's deletion; the key stays disabled", example)
-    .alias("cancel-deletion")
     .argument(...keyArgument)
     .call(async (client, keyId: string, _options: object, self: Command) => {
       const message = await client.cancelKeyDeletion({ keyId });
@@ -214,16 +208,6 @@ export const commands = [
       },
     ),
 
-  command("key alias list", "list the aliases", "")
-    .replacedBy(commandLine("key list"))
-    .option("--key <kms-key>", "only the aliases of this key")
-    .call(async (client, { key: keyId }: { key?: string }) => {
-      const page = (marker?: string) => client.listAliases({ keyId, marker });
-      return reply("ListAliasesResponse", await allPages("aliases", page, "nextMarker"), {
-        columns: ["Aliases", "AliasName", "TargetKeyId"],
-      });
-    }),
-
   command("key alias delete", "delete an alias", example)
     .argument(...aliasArgument)
     .addOption(yesOption)
@@ -236,7 +220,6 @@ export const commands = [
   group("key policy", "manage a key's policy"),
 
   command("key policy show", "print the key policy, byte for byte", example)
-    .alias("get")
     .argument(...keyArgument)
     .call(async (client, keyId: string) => {
       const message = await client.getKeyPolicy({ keyId });
@@ -245,7 +228,7 @@ export const commands = [
 
   command("key policy put", "replace the key policy", `${example} --file policy.json`)
     .argument(...keyArgument)
-    .addOptions(policyOptions)
+    .addOption(policyOption)
     .call(async (client, keyId: string, options: PolicyOptions) => {
       const policy = await readPolicy(options);
       const message = await client.putKeyPolicy({ keyId, policy });

@@ -119,16 +119,8 @@ export const failoverCommands = [
     "",
   )
     .addOptions(moveOptions)
-    .addOptions([
-      new Option(
-        "--take-new",
-        "also move the new secrets that did not join the takeover",
-      ).hideHelp(),
-      new Option(
-        "--keep-new",
-        "leave the secrets that were created during the takeover here",
-      ).hideHelp(),
-    ])
+    .option("--take-new", "also move the new secrets that did not join the takeover")
+    .option("--keep-new", "leave the secrets that were created during the takeover here")
     .call(async (client, { keepNew, takeNew, ...flags }: FailbackFlags, self: Command) => {
       using source = await MoveSource.open({ client, self, ...regionTimeout });
       // The successor has nothing to return, and would report the failback as complete.

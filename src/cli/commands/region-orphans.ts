@@ -1,6 +1,6 @@
 // `holdfast region orphans`: the writes that were not replicated before a failover.
 import { Option, type Command } from "commander";
-import { formerOption, collect, command, group } from "../core/command.ts";
+import { collect, command, group } from "../core/command.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { AdoptOrphanResponse } from "../../generated/public-contract.ts";
 import {
@@ -41,7 +41,6 @@ export const orphanCommands = [
   command("region orphans list", "list the orphans (unreplicated writes) in this region", "")
     .option("--prefix <prefix>", "only secrets whose names start with this")
     .option("--next-token <token>", "only orphans after this ID")
-    .addOption(formerOption("--after <token>", "nextToken"))
     .call(async (client, flags: { prefix?: string; nextToken?: string }, self: Command) => {
       const page = (after = flags.nextToken) => client.listOrphans({ prefix: flags.prefix, after });
       const all = await allPages("orphans", page, "next");
@@ -79,7 +78,6 @@ export const orphanCommands = [
     }),
 
   command("region orphans delete", "delete orphans permanently", "--prefix shop/prod/")
-    .alias("discard")
     .argument("[id]", idHelp)
     .option("--prefix <folder>", prefixHelp, collect)
     .addOptions(planOptions)

@@ -78,16 +78,8 @@ export const ruleCommands = [
   standInCommand(
     "enable",
     "accept requests signed for a region, and its ARNs, with its policy decisions",
-  ).hideHelp(),
+  ),
   standInCommand("disable", "stop accepting requests addressed to a region"),
-
-  command("region stand-in list", "list the regions that this one stands in for", "")
-    .replacedBy(commandLine("region rules"))
-    .call(async (client) => {
-      const message = await client.listProtection({});
-      const text = `This region stands in for: ${message.standsInFor.join(", ") || "none"}`;
-      return reply("ListProtectionResponse", message, text);
-    }),
 ];
 
 function standInCommand(verb: "enable" | "disable", description: string): CliCommand {

@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { assert } from "../../base/assert.ts";
 import { oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { command, group, lifetimeOptions } from "../core/command.ts";
+import { command, group, lifetimeOption } from "../core/command.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
 import {
   confirmPlan,
@@ -54,7 +54,7 @@ const declared = [
     "create a peering token with which one region can link to this one",
     "--standby",
   )
-    .addOptions(lifetimeOptions("how long the token is valid; 1h by default"))
+    .addOption(lifetimeOption("how long the token is valid; 1h by default"))
     .option("--standby", "make that region the standby: it receives all identities and secrets")
     .call(async (client, { for: lifetimeSeconds, standby }: { for?: number; standby?: true }) => {
       const message = await client.inviteRegion({ lifetimeSeconds, standby });
@@ -165,7 +165,6 @@ const declared = [
     "allow a region to replicate this one's identities and credentials",
     "eu-west-1",
   )
-    .hideHelp()
     .argument("<region>", "the region that may follow this one")
     .call(async (client, region: string) => {
       const response = await client.shareIdentities({ region });

@@ -4,14 +4,7 @@ import { functionNameIn } from "../../base/arn.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { engineNames } from "../../features/environments/shared/engines.ts";
 import type { DescribeRotationResponse, RotationMoment } from "../../generated/public-contract.ts";
-import {
-  collect,
-  command,
-  group,
-  secretArgument,
-  wholeNumber,
-  type CliCommand,
-} from "../core/command.ts";
+import { collect, command, group, secretArgument, wholeNumber } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { environmentOption, planOptions, readText, yesOption } from "../core/input.ts";
@@ -20,7 +13,7 @@ import { warnIfPartial } from "../core/partial-list.ts";
 import { days } from "../core/time.ts";
 import type { EnvironmentOptions } from "../environment/session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
-import { checkDeadline, retry, rotate, rotateOptions, warnOfObjections } from "./rotate.ts";
+import { checkDeadline, retry, warnOfObjections } from "./rotate.ts";
 import type { RotationFinding } from "../../generated/public-contract.ts";
 import { advisoryWarning, isOpenObjection } from "../../features/rotation/shared/objections.ts";
 
@@ -122,16 +115,6 @@ export const commands = [
       });
     }),
 
-  command("rotation run", "rotate a secret now, with its current settings", "prod/db")
-    .replacedBy(commandLine("secret rotate", "SECRET"))
-    .argument(...secretArgument)
-    .addOptions(rotateOptions)
-    .call(
-      (client, secretId: string, _options: object, self: Command) =>
-        rotate(client, { secretId }, self),
-      checkDeadline,
-    ),
-
   command("rotation check", "test a rotation's prerequisites without changing anything", "prod/db")
     .argument(...secretArgument)
     .option("--function <function>", "the function to test; the secret's own by default")
@@ -172,7 +155,14 @@ export const commands = [
       checkDeadline,
     ),
 
-  cancelRotationCommand("rotation cancel"),
+  command("rotation cancel", "turn rotation off and cancel a rotation in progress", "prod/db")
+    .details(
+      `${risk}\n${quotedCommand("rotation retry", "SECRET")} turns rotation on again and completes it.`,
+    )
+    .argument(...secretArgument)
+    .call(async (client, secretId: string) =>
+      reply("CancelRotateSecretResponse", await client.cancelRotateSecret({ secretId })),
+    ),
 
   command("rotation abandon", "abandon an unfinished rotation and keep the schedule", "prod/db")
     .details(
@@ -192,7 +182,6 @@ ${quotedCommand("secret versions", "SECRET", { all: true })}), and a built-in fu
     "register a rotation function and print its ARN",
     "rotate-db --url https://rotate.example.com/",
   )
-    .alias("register")
     .argument("<name>", "1 to 64 letters, digits, hyphens and underscores")
     .option("--url <url>", "the endpoint of a function that takes AWS Lambda rotation events")
     .option("--grpc <host:port>", "the address of a RotationFunction gRPC service")
@@ -215,24 +204,12 @@ ${quotedCommand("secret versions", "SECRET", { all: true })}), and a built-in fu
     "unregister a function; its secrets stop rotating",
     "rotate-db",
   )
-    .alias("remove")
     .argument("<function>", "the function's name or ARN")
     .call(async (client, id: string) => {
       const name = functionNameIn(id);
       return reply("RemoveRotationFunctionResponse", await client.removeRotationFunction({ name }));
     }),
 ];
-
-export function cancelRotationCommand(path: string): CliCommand {
-  return command(path, "turn rotation off and cancel a rotation in progress", "prod/db")
-    .details(
-      `${risk}\n${quotedCommand("rotation retry", "SECRET")} turns rotation on again and completes it.`,
-    )
-    .argument(...secretArgument)
-    .call(async (client, secretId: string) =>
-      reply("CancelRotateSecretResponse", await client.cancelRotateSecret({ secretId })),
-    );
-}
 
 async function certificatesIn(file: string): Promise<string> {
   const text = await readText(file, { what: "certificates", limitBytes: 65_536 });

@@ -7,7 +7,7 @@ import { linesIn } from "../../base/text-file.ts";
 import { isProblem, withoutRepeats } from "../../contract/health/finding.ts";
 import { surveyFrom } from "../../contract/health/status-checks.ts";
 import type { KeyProof, NextSeal, SealKind, SealState } from "../../contract/local/node-order.ts";
-import { command, wholeNumber, type CliCommand } from "../core/command.ts";
+import { command, wholeNumber } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { confirm, readText, yesOption } from "../core/input.ts";
@@ -29,7 +29,7 @@ import {
   type NodeOptions,
 } from "../local/operator-socket.ts";
 import { checkRegion, findingLines, findingsJson } from "./doctor-region.ts";
-import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface NextOptions extends NodeOptions {
   readonly file?: string;
@@ -56,9 +56,13 @@ const nextOptions = [
 ];
 
 export const commands = [
-  statusCommand("status"),
-
-  initCommand("init").replacedBy(commandLine("cluster init")),
+  command("status", "show the cluster's members and findings, or one node's seal", "", example)
+    .addOptions(nodeOptions)
+    .run(async (options: NodeOptions, self: Command) => {
+      const node = findNode(options);
+      if (node !== undefined) return sealOutput((await callNode(node, { kind: "status" })).seal);
+      return regionStatus(self);
+    }),
 
   command("unseal", "unseal a node with a passphrase, shares or its configured key", example)
     .addOptions(nodeOptions)
@@ -103,35 +107,20 @@ export const commands = [
     }),
 ];
 
-export function initCommand(path: string): CliCommand {
-  const description =
-    "generate and seal the root key of a region with a hand-written configuration";
-  return command(path, description, `${example} --shares 5`)
-    .addOptions(nextOptions)
-    .run(async (options: NextOptions, self: Command) => {
-      if (path === "init" && Object.keys(options).length === 0) {
-        throw new UsageError(
-          `To set up a project, run ${quotedCommand("setup", "APPLICATION")}. To create a region, run ${quotedCommand("server init")}`,
-        );
-      }
-      const node = requireNode(options);
-      const { seal } = await callNode(node, { kind: "status" });
-      if (seal.kind === undefined) return changeSeal(node, [], options, self);
-      throw new UsageError(
-        `The region is already initialized: ${quotedCommand("rekey")} changes its seal`,
-      );
-    });
-}
-
-export function statusCommand(path: string): CliCommand {
-  return command(path, "show the cluster's members and findings, or one node's seal", "", example)
-    .addOptions(nodeOptions)
-    .run(async (options: NodeOptions, self: Command) => {
-      const node = findNode(options);
-      if (node !== undefined) return sealOutput((await callNode(node, { kind: "status" })).seal);
-      return regionStatus(self);
-    });
-}
+export const initCommand = command(
+  "cluster init",
+  "generate and seal the root key of a region with a hand-written configuration",
+  `${example} --shares 5`,
+)
+  .addOptions(nextOptions)
+  .run(async (options: NextOptions, self: Command) => {
+    const node = requireNode(options);
+    const { seal } = await callNode(node, { kind: "status" });
+    if (seal.kind === undefined) return changeSeal(node, [], options, self);
+    throw new UsageError(
+      `The region is already initialized: ${quotedCommand("rekey")} changes its seal`,
+    );
+  });
 
 /** Findings do not change the exit code: that is what `doctor` is for. */
 async function regionStatus(self: Command): Promise<Output> {

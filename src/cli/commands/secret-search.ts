@@ -77,7 +77,6 @@ export const searchCommands = [
     "read many values; exits with 1 if any cannot be read",
     "prod/db prod/api-key",
   )
-    .replacedBy("aws secretsmanager batch-get-secret-value")
     .argument("[secret...]", "any number of names or ARNs; or use --filter")
     .addOption(filterOption)
     .option("--page-size <count>", "with --filter: secrets per request, 1 to 20", wholeNumber)

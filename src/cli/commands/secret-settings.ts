@@ -1,21 +1,13 @@
-// `holdfast secret`: a secret's tags, resource policy, rotation schedule and replicas.
+// `holdfast secret`: a secret's resource policy, rotation schedule and replicas.
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { ReplicaRegion, RotationRules } from "../../generated/public-contract.ts";
 import { collectTag, command, group, secretArgument, type KeyValue } from "../core/command.ts";
 import { unlessDenied, UsageError } from "../core/errors.ts";
-import {
-  policyOptions,
-  readPolicy,
-  warnOfPolicy,
-  yesOption,
-  type PolicyOptions,
-} from "../core/input.ts";
+import { policyOption, readPolicy, warnOfPolicy, type PolicyOptions } from "../core/input.ts";
 import { reply, printWarning } from "../core/output.ts";
 import { days } from "../core/time.ts";
 import { requireLinked } from "./region-rules.ts";
-import { cancelRotationCommand } from "./rotation.ts";
-import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
-import { writeSecret } from "./write-secret.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { checkDeadline, rotate, rotateOptions } from "./rotate.ts";
 import { Writer } from "../changes/writer.ts";
 
@@ -47,34 +39,9 @@ const replicaTable = {
 } as const;
 
 export const settingsCommands = [
-  command("secret tag", "add or update tags", "prod/db team=payments env=prod")
-    .replacedBy(commandLine("secret update", "SECRET", { tag: "KEY=VALUE" }))
-    .argument(...secretArgument)
-    .argument("<key=value...>", "the tags", collectTag)
-    .addOption(yesOption)
-    .call(async (client, secretId: string, tags: KeyValue[], ...[, self]: [object, Command]) =>
-      reply(
-        "TagResourceResponse",
-        await writeSecret(client, "tagResource", { secretId, tags }, self),
-      ),
-    ),
-
-  command("secret untag", "remove tags", "prod/db team")
-    .replacedBy(commandLine("secret update", "SECRET", { untag: "KEY" }))
-    .argument(...secretArgument)
-    .argument("<key...>", "the tag keys")
-    .addOption(yesOption)
-    .call(async (client, secretId: string, tagKeys: string[], ...[, self]: [object, Command]) =>
-      reply(
-        "UntagResourceResponse",
-        await writeSecret(client, "untagResource", { secretId, tagKeys }, self),
-      ),
-    ),
-
   group("secret policy", "manage a secret's resource policy"),
 
   command("secret policy show", "show the resource policy", "prod/db --policy-only")
-    .alias("get")
     .argument(...secretArgument)
     .option("--policy-only", "print only the policy, byte for byte")
     .call(async (client, secretId: string, { policyOnly }: { policyOnly?: true }) => {
@@ -89,7 +56,7 @@ export const settingsCommands = [
     "prod/db --file policy.json",
   )
     .argument(...secretArgument)
-    .addOptions(policyOptions)
+    .addOption(policyOption)
     .option("--block-public-policy", "reject a policy that grants public access")
     .call(
       async (client, secretId: string, options: PolicyOptions & { blockPublicPolicy?: true }) => {
@@ -106,23 +73,6 @@ export const settingsCommands = [
     .call(async (client, secretId: string) =>
       reply("DeleteResourcePolicyResponse", await client.deleteResourcePolicy({ secretId })),
     ),
-
-  command(
-    "secret policy validate",
-    "validate a policy without attaching it; exits with 1 if it fails",
-    "--file policy.json",
-  )
-    .replacedBy(commandLine("access policy lint", "FILE", { kind: "resource" }))
-    .argument("[secret]", "the name or ARN of the secret that it is for")
-    .addOptions(policyOptions)
-    .call(async (client, secretId: string | undefined, options: PolicyOptions) => {
-      const resourcePolicy = await readPolicy(options);
-      const message = await client.validateResourcePolicy({ secretId, resourcePolicy });
-      return reply("ValidateResourcePolicyResponse", message, {
-        columns: ["ValidationErrors", "CheckName", "ErrorMessage"],
-        isFailure: message.policyValidationPassed !== true,
-      });
-    }),
 
   command(
     "secret rotate",
@@ -151,10 +101,6 @@ export const settingsCommands = [
       };
       return rotate(client, request, self);
     }, checkDeadline),
-
-  cancelRotationCommand("secret cancel-rotation").replacedBy(
-    commandLine("rotation cancel", "SECRET"),
-  ),
 
   command("secret replicate", "add replicas; run in the primary region", "prod/db eu-west-1")
     .argument(...secretArgument)

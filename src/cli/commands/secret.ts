@@ -46,11 +46,16 @@ interface WriteOptions {
   readonly overwriteReplica?: true;
 }
 
-const valueOptions = (): Option[] => [
+/** It exists only to be rejected with the reason. */
+const valueGuard = new Option("--value [text]").hideHelp();
+const exposedValue =
+  "Cannot take a value from the command line, because the process list and the shell history would show it";
+
+const valueOptions = [
   new Option("--value-file <file>", "read the value from a file, byte for byte"),
   new Option("--value-stdin", "read the value from standard input, including a final newline"),
   new Option("--binary", "store the value as SecretBinary"),
-  new Option("--value [text]").hideHelp(),
+  valueGuard,
   tokenOption(),
 ];
 
@@ -62,7 +67,7 @@ export const commands = [
     "printf s3cret | holdfast secret create prod/api-key --value-stdin",
   )
     .argument("<name>", "1 to 512 characters of A-Z a-z 0-9 / _ + = . @ - !")
-    .addOptions(valueOptions())
+    .addOptions(valueOptions)
     .option("--description <text>", "a description")
     .option("--kms-key <kms-key>", "the key that encrypts the value")
     .option("--tag <key=value>", "a tag; repeatable", collectTag)
@@ -131,7 +136,7 @@ export const commands = [
 
   command("secret put", "store a value as a new version", "prod/db --value-file db.json")
     .argument(...secretArgument)
-    .addOptions(valueOptions())
+    .addOptions(valueOptions)
     .option("--stage <label>", "a staging label; AWSCURRENT by default; repeatable", collect)
     .addOption(yesOption)
     .call(async (client, secretId: string, options: WriteOptions, self: Command) => {
@@ -154,7 +159,7 @@ export const commands = [
     "prod/db --kms-key alias/payments",
   )
     .argument(...secretArgument)
-    .addOptions(valueOptions().map((option) => option.hideHelp()))
+    .addOption(valueGuard)
     .option("--tag <key=value>", "a tag to add or replace; repeatable", collectTag)
     .option(...untagOption)
     .option("--description <text>", "the new description; an empty string removes it")
@@ -165,11 +170,13 @@ export const commands = [
     .option("--type <type>", "the type of a partner-managed secret")
     .addOption(yesOption)
     .call(async (client, secretId: string, options: WriteOptions, self: Command) => {
-      const value = await readValue(options, self);
-      const { description, kmsKey: kmsKeyId, type, token: clientRequestToken } = options;
-      const { tag: tags, untag: tagKeys } = options;
-      const request = { secretId, description, kmsKeyId, type, clientRequestToken, ...value };
-      const hasSettings = (value ?? description ?? kmsKeyId ?? type) !== undefined;
+      if (options.value !== undefined) {
+        const put = quotedCommand("secret put", "SECRET", { valueFile: "FILE" });
+        throw new UsageError(`${exposedValue}: use ${put}`);
+      }
+      const { description, kmsKey: kmsKeyId, type, tag: tags, untag: tagKeys } = options;
+      const request = { secretId, description, kmsKeyId, type };
+      const hasSettings = (description ?? kmsKeyId ?? type) !== undefined;
       if (!hasSettings && (tags ?? tagKeys) === undefined) {
         throw new UsageError("Nothing to change: use --description, --tag, --untag or --kms-key");
       }
@@ -182,7 +189,6 @@ export const commands = [
     }),
 
   command("secret show", "show a secret's metadata, without its value", "prod/db")
-    .alias("describe")
     .argument(...secretArgument)
     .call(async (client, secretId: string) =>
       reply("DescribeSecretResponse", await client.describeSecret({ secretId })),
@@ -335,10 +341,7 @@ async function readValue(
   self: Command,
 ): Promise<{ secretString: string } | { secretBinary: Uint8Array } | undefined> {
   if (value !== undefined) {
-    throw new UsageError(
-      "Cannot take a value from the command line, because the process list and the shell history " +
-        "would show it: use --value-file or --value-stdin",
-    );
+    throw new UsageError(`${exposedValue}: use --value-file or --value-stdin`);
   }
   if (valueFile !== undefined && valueStdin !== undefined) {
     throw new UsageError("Cannot read a value twice: use one of --value-file and --value-stdin");

@@ -15,7 +15,6 @@ export const commands = [
       "Only the service can create, change or delete its secrets, and it needs policies for that.\n" +
         "Registering a name again hands its secrets to the new principal.",
     )
-    .alias("register")
     .argument("<name>", "the service's name")
     .argument("<principal>", "user/NAME or role/NAME")
     .option("--function <function>", "the rotation function of its secrets")
@@ -38,7 +37,6 @@ export const commands = [
   }),
 
   command("service delete", "remove a service; its secrets can then be released", "postgres")
-    .alias("deregister")
     .argument("<service>", "the service's name")
     .call(async (client, name: string) => {
       const message = await client.deregisterManagingService({ name });

@@ -20,9 +20,6 @@ export class CliCommand extends Command {
   readonly path: string;
   /** Complete shell command lines. */
   readonly examples: readonly string[];
-  /** What to use in place of a command that still runs, but is in no list of commands. */
-  replacement: string | undefined;
-  isHidden = false;
   #details = "";
 
   constructor(path: string, examples: readonly string[]) {
@@ -37,18 +34,6 @@ export class CliCommand extends Command {
   /** Adds a paragraph to `--help`, between the options and the examples. */
   details(text: string): this {
     this.#details = `\n${text}\n`;
-    return this;
-  }
-
-  /** Takes it out of the lists of commands. `replacement` is a whole command line. */
-  replacedBy(replacement: string): this {
-    this.replacement = replacement;
-    return this.addHelpText("before", `The current spelling is: ${replacement}\n`);
-  }
-
-  /** Takes it out of the help. Unlike a replaced command, a message may still recommend it. */
-  hideHelp(): this {
-    this.isHidden = true;
     return this;
   }
 
@@ -99,33 +84,18 @@ export function group(path: string, description: string): CliCommand {
 }
 
 export function subcommand(parent: Command, word: string): Command | undefined {
-  return parent.commands.find((each) => [each.name(), ...each.aliases()].includes(word));
+  return parent.commands.find((each) => each.name() === word);
 }
 
-/** Whether it is a current spelling. A group is listed if one of its commands is. */
-export function isListed(command: Command): boolean {
-  if (command.commands.length > 0) return command.commands.some(isListed);
-  return !(command instanceof CliCommand) || command.replacement === undefined;
-}
-
-/** The commands in their current spelling, without the groups. */
+/** The commands, without the groups. */
 export function listedCommands(parent: Command): CliCommand[] {
-  return parent.commands
-    .filter(isListed)
-    .flatMap((each) => (each.commands.length > 0 ? listedCommands(each) : (each as CliCommand)));
+  return parent.commands.flatMap((each) =>
+    each.commands.length > 0 ? listedCommands(each) : (each as CliCommand),
+  );
 }
 
-/** An earlier spelling of the option `name`. It works, and no help shows it. */
-export function formerOption(flags: string, name: string): Option {
-  return Object.assign(new Option(flags).hideHelp(), { attributeName: () => name });
-}
-
-/** `--for`, whose earlier spelling was `former`. */
-export function lifetimeOptions(description: string, former = "--valid"): Option[] {
-  return [
-    new Option("--for <duration>", description).argParser(seconds),
-    formerOption(`${former} <duration>`, "for").argParser(seconds),
-  ];
+export function lifetimeOption(description: string): Option {
+  return new Option("--for <duration>", description).argParser(seconds);
 }
 
 export const secretArgument = ["<secret>", "the secret's name or ARN"] as const;

@@ -6,7 +6,6 @@ import { oneLine, printErr, meansYes } from "../../base/terminal.ts";
 import { decodeText, TextError } from "../../base/text-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type { PolicyFinding } from "../../generated/public-contract.ts";
-import { formerOption } from "./command.ts";
 import { isCallError, UsageError } from "./errors.ts";
 import { fileSettings, type ModeAndOwner, type FileSettings } from "../../base/file-settings.ts";
 import { requirePlainFile } from "../../base/ciphertext.ts";
@@ -69,21 +68,19 @@ export function inFile<Content>(file: string, { what }: Input, parse: () => Cont
 
 export interface PolicyOptions {
   readonly file?: string;
-  readonly policyStdin?: true;
 }
 
-export const policyOptions = [
-  new Option("--file <file>", "the policy, in AWS's JSON policy language; - is standard input"),
-  formerOption("--policy-file <file>", "file"),
-  new Option("--policy-stdin").hideHelp(),
-];
+export const policyOption = new Option(
+  "--file <file>",
+  "the policy, in AWS's JSON policy language; - is standard input",
+);
 
-export async function readPolicy({ file, policyStdin }: PolicyOptions): Promise<string> {
-  if ((file === undefined) === (policyStdin === undefined)) {
+export async function readPolicy({ file }: PolicyOptions): Promise<string> {
+  if (file === undefined) {
     throw new UsageError("Expected one policy: use --file FILE, or --file - for standard input");
   }
   // The server allows 20,480 characters, of up to four bytes each.
-  return await readText(file ?? "-", { what: "the policy", limitBytes: 4 * 20_480 });
+  return await readText(file, { what: "the policy", limitBytes: 4 * 20_480 });
 }
 
 /** After a put. The policy is in force either way, so a node that cannot lint is no failure. */

@@ -78,8 +78,7 @@ function commandAdvice(program: Command, { message, at, args }: Mistake): string
   if (note !== undefined) offers.unshift(note[1]);
   if (words[0] === "move") offers.push(moveAdvice);
   if (offers.length > 0) return offers.join(" ");
-  const siblings = at.createHelp().visibleCommands(at);
-  const names = siblings.map((each) => each.name()).filter((name) => name !== "help");
+  const names = at.commands.map((each) => each.name());
   const path = at instanceof CliCommand ? `holdfast ${at.path}` : "holdfast";
   const near = closestWord(unknown, names);
   if (near !== undefined) return `Did you mean "${path} ${near}"?`;
@@ -158,6 +157,10 @@ function isVerb(word = ""): boolean {
   return ["list", "show", "create", "update", "delete", "enable", "disable"].includes(word);
 }
 
+function pathOf(command: Command): string[] {
+  return command instanceof CliCommand ? command.path.split(" ") : [];
+}
+
 function flagAdvice(program: Command, at: Command, flag: string): string | undefined {
   const own = at.createHelp().visibleOptions(at);
   const flags = [...own, ...program.options].flatMap(({ long }) => long ?? []);
@@ -174,6 +177,10 @@ function flagAdvice(program: Command, at: Command, flag: string): string | undef
     return `For a shell's command line, add: -- sh -c 'COMMAND'`;
   }
   if (isArgument) return `That is an argument here. ${exampleOf(at) ?? ""}`;
+  const others = bestFits(program, wordsOf([...pathOf(at), flag])).filter(({ options }) =>
+    options.some(({ long, hidden }) => long === `--${flag}` && !hidden),
+  );
+  if (others.length > 0) return others.map(offer).join(" ");
   const near = closestWord(`--${flag}`, flags);
   if (near !== undefined) return `Did you mean ${near}?`;
   const listed = own.flatMap(({ long = "" }) => (long === "--help" ? [] : long));

@@ -30,7 +30,6 @@ const nodes: Source = async (client) =>
 
 export const sources: Readonly<Partial<Record<string, Source>>> = {
   ...Object.fromEntries(Object.keys(holderKinds).map((kind) => [kind, holdersOf(kind)])),
-  user: holdersOf("holder", "user/"),
   role: holdersOf("holder", "role/"),
   group: holdersOf("holder", "group/"),
   provider: async (client) =>

@@ -1,6 +1,7 @@
 // The format of holdfast.yaml. The file comes with a cloned repository, so it is untrusted: it can
 // only name secrets and variables, and no error quotes it. It is checked without zod, because
 // loading that would make `holdfast run` over a tenth slower.
+import { posix } from "node:path";
 import { TextError } from "../../base/text-file.ts";
 import { lineOfField, parseYaml, yamlText } from "../../base/yaml-text.ts";
 import { ResolveError } from "../../contract/references.ts";
@@ -9,7 +10,6 @@ import { isReservedInProject } from "../../features/environments/shared/guarded-
 import { folderRule } from "../../contract/environment-definition.ts";
 import { folderNamed } from "../../features/environments/shared/variables.ts";
 import { soleReference } from "./environment.ts";
-import { attempt } from "../core/attempt.ts";
 import { isEnvironmentName, nameRule, serverIn, serverRule } from "../core/found-file.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { UnknownFormatError } from "../../base/text.ts";
@@ -237,33 +237,9 @@ function describeFault(text: string, { path, message }: FieldError): string {
   return `${line === undefined ? whole : `line ${line}`} ${message}`;
 }
 
-function parseSource(source: string): { readonly name: string; readonly id: string } {
-  const [, given, id = ""] = /^(?:([\w.-]+)=)?(.*)$/s.exec(source) ?? [];
-  return { name: given ?? /([^/*]*)\/?\*?$/.exec(id)?.[1] ?? "", id };
-}
-
-/** The file for `[ENVIRONMENT=]SECRET` arguments; the first is the default. Throws `TextError`. */
-export function projectText(sources: readonly string[], upcase: true | undefined): string {
-  const environments = new Map<string, ProjectEnvironment>();
-  for (const source of sources) {
-    const { name, id } = parseSource(source);
-    const key = /[/*]$/.test(id) ? "fromPrefix" : "from";
-    const before = environments.get(name);
-    const added = { ...before, [key]: [...(before?.[key] ?? []), id.replace(/\*$/, "")], upcase };
-    if (!isEnvironmentName(name) || attempt(() => environment(added, [])) === undefined) {
-      throw new TextError(`"${source}" is not [ENVIRONMENT=]SECRET, such as dev=shop/dev/`);
-    }
-    environments.set(name, added);
-  }
-  if (environments.size > maxEntries) throw new TextError(`the environments ${tooMany}`);
-  const [first] = environments.keys();
-  const content = { version: 1, default: first, environments: Object.fromEntries(environments) };
-  return `# The secrets that ${quotedCommand("run")} gives to this project's programs. Commit this file.\n${yamlText(content)}`;
-}
-
 /** The file of version 2 that names each environment after its folder. Throws `TextError`. */
 export function folderProjectText(list: readonly string[], chosen: string | undefined): string {
-  const entries = list.map((folder) => [parseSource(folder).name, folder] as const);
+  const entries = list.map((folder) => [posix.basename(folder), folder] as const);
   const environments = Object.fromEntries(entries);
   const content = { version: 2, default: chosen, overrides: ".env.local", environments };
   const text = `# Commit this file, but not .env.local. An environment may have several folders: [shared/, own/].\n${yamlText(content)}`;

@@ -1,4 +1,4 @@
-// Each listed command's arguments, flags with a value, and flags without one.
+// Each command's arguments, flags with a value, and flags without one.
 // `npm run docs` writes this file from the command line's definitions.
 type Word = string | number;
 
@@ -33,9 +33,10 @@ export interface CommandTable {
   "secret set": [[Word?, ...Word[]], "fromFile" | "unset", "json" | "yes"];
   "secret edit": [[Word?], never, "yes"];
   "secret put": [[Word?], "valueFile" | "token" | "stage", "valueStdin" | "binary" | "yes"];
-  "secret update": [[Word?], "valueFile" | "token" | "tag" | "untag" | "description" | "kmsKey" | "type", "valueStdin" | "binary" | "yes"];
+  "secret update": [[Word?], "tag" | "untag" | "description" | "kmsKey" | "type", "yes"];
   "secret show": [[Word?], never, never];
   "secret list": [[Word?], "filter" | "sortBy" | "order" | "limit" | "pageSize" | "nextToken", "includeDeleted" | "onePage"];
+  "secret batch-get": [[...Word[]], "filter" | "pageSize", never];
   "secret watch": [[], "prefix" | "tag" | "from", never];
   "secret versions": [[Word?], never, "all"];
   "secret move-label": [[Word?, Word?], "from" | "to", "yes"];
@@ -124,12 +125,18 @@ export interface CommandTable {
   "access provider bind": [[Word?, Word?], "claim", never];
   "access provider unbind": [[Word?, Word?], "id", never];
   "access policy put": [[Word?], "file" | "of", never];
-  "access policy lint": [[...Word[]], "kind" | "since", "stored"];
+  "access policy lint": [[...Word[]], "kind", "stored"];
   "access policy list": [[], never, never];
   "access policy show": [[Word?], "of", never];
   "access policy delete": [[Word?], "of", never];
   "access policy attach": [[Word?, Word?], never, never];
   "access policy detach": [[Word?, Word?], never, never];
+  "access policy tag": [[Word?], "tag" | "untag", never];
+  "access policy holders": [[Word?], never, never];
+  "access policy version add": [[Word?], "file", "use"];
+  "access policy version show": [[Word?, Word?], never, never];
+  "access policy version use": [[Word?, Word?], never, never];
+  "access policy version delete": [[Word?, Word?], never, never];
   "access explain": [[Word?], never, never];
   "access can": [[Word?, Word?, Word?], "with" | "request", never];
   "access test": [[Word?], never, never];
@@ -209,11 +216,11 @@ export interface CommandTable {
   "seal": [[], "dataDir" | "config" | "socket" | "node", never];
   "rekey": [[], "dataDir" | "config" | "socket" | "node" | "shares" | "threshold" | "passphraseFile" | "keyFile" | "file", "passphrase" | "keyProgram" | "yes"];
   "backup create": [[Word?], never, "force"];
-  "backup verify": [[Word?], "unsealFile" | "rootKeyFile" | "keyFile" | "keyProgram" | "config" | "scratch", "unseal"];
-  "backup restore": [[Word?], "unsealFile" | "rootKeyFile" | "keyFile" | "keyProgram" | "config" | "dataDir" | "nodeId" | "clusterId", "unseal"];
-  "backup list": [[Word?], "unsealFile" | "rootKeyFile" | "keyFile" | "keyProgram" | "config" | "prefix", "unseal"];
-  "backup extract": [[Word?, Word?], "unsealFile" | "rootKeyFile" | "keyFile" | "keyProgram" | "config" | "versionId" | "stage", "unseal" | "valueOnly"];
-  "backup restore-secret": [[Word?, Word?], "unsealFile" | "rootKeyFile" | "keyFile" | "keyProgram" | "config" | "kmsKey", "unseal" | "dryRun" | "yes" | "noPolicy"];
+  "backup verify": [[Word?], "unsealFile" | "keyProgram" | "config" | "scratch", "unseal"];
+  "backup restore": [[Word?], "unsealFile" | "keyProgram" | "config" | "dataDir" | "nodeId" | "clusterId", "unseal"];
+  "backup list": [[Word?], "unsealFile" | "keyProgram" | "config" | "prefix", "unseal"];
+  "backup extract": [[Word?, Word?], "unsealFile" | "keyProgram" | "config" | "versionId" | "stage", "unseal" | "valueOnly"];
+  "backup restore-secret": [[Word?, Word?], "unsealFile" | "keyProgram" | "config" | "kmsKey", "unseal" | "dryRun" | "yes" | "noPolicy"];
   "region status": [[], never, never];
   "region failover": [[], "to" | "from" | "prefix" | "secret" | "wait", "dryRun" | "yes"];
   "region failback": [[], "prefix" | "secret" | "wait", "dryRun" | "yes" | "takeNew" | "keepNew"];

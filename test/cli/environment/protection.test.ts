@@ -46,7 +46,6 @@ describe("a command that writes", () => {
   /** In 0.7.0, each of these stopped the environment and exited with 0. */
   const breaking = [
     "secret put APP/base/db --value-file empty.json",
-    "secret update APP/base/db --value-file empty.json",
     "secret set APP/base/db --unset host",
     "secret create APP/base/STORE --value-file store.bin --binary",
     "secret delete APP/base/db",

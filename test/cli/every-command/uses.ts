@@ -1,4 +1,4 @@
-// One ordinary use of each listed command, for the tests that walk the table of commands.
+// One ordinary use of each command, for the tests that walk the table of commands.
 // They run in this order, in the first of two linked regions. FILES is a folder of sample files,
 // and VERCEL is the URL of a stand-in for that service.
 import type { CommandPath } from "../../../src/contract/commands/remedy.ts";
@@ -129,6 +129,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "secret update": use("shop/plain --tag team=shop --kms-key alias/payments"),
   "secret show": use("shop/plain"),
   "secret list": use("shop/", { unmatched: { prefix: `${emptyList}; a near match is a warning` } }),
+  "secret batch-get": use("shop/plain", { unmatched: { secret: "it is a row of Errors" } }),
   "secret watch": use([], { unmatched: { "--prefix": future } }),
   "secret versions": use("shop/plain"),
   "secret move-label": use("shop/plain OLD --to 00000000-0000-0000-0000-000000000000", unknownId),
@@ -273,6 +274,12 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "access policy show": use(["writer", "own --of user/alice"], inline),
   "access policy attach": use("writer user/alice"),
   "access policy detach": use("writer user/alice"),
+  "access policy tag": use("writer --tag team=shop"),
+  "access policy holders": use("writer"),
+  "access policy version add": use("writer --file FILES/policy.json", { repeats: "it adds one" }),
+  "access policy version show": use("writer v1"),
+  "access policy version use": use("writer v1"),
+  "access policy version delete": use("writer v2"),
   "access policy delete": use(["writer", "own --of user/alice"], inline),
   "access explain": use("us-east-1-n1/0000000000000000", unknownId),
   "access can": use("user/alice secretsmanager:GetSecretValue shop/plain"),

@@ -35,7 +35,7 @@ const inConsole = (title: string): Caller => ({ file: "test/console/rotation.tes
 
 const callers: Partial<Record<PublicOperationName, Record<string, Caller>>> = {
   RotateSecret: {
-    "src/cli/commands/rotate.ts": { commands: ["secret rotate", "rotation run"] },
+    "src/cli/commands/rotate.ts": { commands: ["secret rotate"] },
     "src/cli/environment/rotation-setup.ts": {
       file: "test/cli/environment/rotation-oracle/later.test.ts",
       title: "wait exactly while there is an objection",
