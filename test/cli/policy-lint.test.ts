@@ -4,8 +4,6 @@ import { policyText } from "../core/access/example-policy.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { runHoldfast, type Run, type RunOptions } from "./run-holdfast.ts";
 
-const createsKeys = policyText({ Effect: "Allow", Action: "kms:CreateKey", Resource: "*" });
-
 function lint(line: string, options: RunOptions = {}): Promise<Run> {
   return runHoldfast(`access policy lint ${line}`.trim().split(" "), options);
 }
@@ -15,16 +13,8 @@ interface Result {
 }
 
 describe("holdfast access policy lint", () => {
-  it("reports what is applied differently only with --since", async () => {
-    const plain = await lint("-", { stdin: createsKeys });
-    const since = await lint("- --since 0.2.0", { stdin: createsKeys });
-
-    assert.deepEqual([plain.exitCode, since.exitCode], [0, 1]);
-    assert.match(since.stdout, /^-: AppliedDifferently: Statement\[0\]: .*kms:TagResource/m);
-  });
-
-  it("rejects an unknown release, and anything but either files or --stored", async () => {
-    for (const line of ["- --since 0.0.1", "", "- --stored", "--stored --kind trust"]) {
+  it("rejects anything but either files or --stored", async () => {
+    for (const line of ["", "- --stored", "--stored --kind trust"]) {
       assert.equal((await lint(line)).exitCode, 2, line);
     }
   });
@@ -39,7 +29,7 @@ describe("holdfast access policy lint", () => {
     });
 
     it("finds nothing in a new region", async () => {
-      const { exitCode, stdout } = await lint("--stored --since 0.2.0", node);
+      const { exitCode, stdout } = await lint("--stored", node);
 
       assert.equal(exitCode, 0, stdout);
     });
@@ -50,7 +40,7 @@ describe("holdfast access policy lint", () => {
       const trustPolicy = policyText({ ...typo, Principal: "*", Resource: undefined });
       await client.createPrincipal({ principal: "role/ci", trustPolicy });
       await client.createGroup({ group: "group/ops" });
-      await client.putPolicy({ policyName: "keys", policyDocument: createsKeys });
+      await client.putPolicy({ policyName: "keys", policyDocument: policyText(typo) });
       for (const holder of ["role/ci", "group/ops"]) {
         await client.putPolicy({ policyName: "own", holder, policyDocument: policyText(typo) });
       }
@@ -61,13 +51,13 @@ describe("holdfast access policy lint", () => {
       );
       const { keyMetadata } = await client.createKey({ policy });
 
-      const { exitCode, stdout } = await lint("--stored --since 0.2.0 -o json", node);
+      const { exitCode, stdout } = await lint("--stored -o json", node);
 
       const { findings } = JSON.parse(stdout) as Result;
       assert.deepEqual(
         findings.map(({ file, check }) => `${file}: ${check}`),
         [
-          "policy keys: AppliedDifferently",
+          "policy keys: UnknownAction",
           "trust policy of role/ci: UnknownAction",
           "policy own of role/ci: UnknownAction",
           "policy own of group/ops: UnknownAction",

@@ -19,7 +19,6 @@ const kinds = ["identity", "resource", "session", "trust"];
 
 interface LintOptions {
   readonly kind?: LintPolicyOrder["policyKind"];
-  readonly since?: LintPolicyOrder["since"];
   readonly stored?: true;
 }
 
@@ -27,7 +26,7 @@ export const lintCommand = command(
   "access policy lint",
   "check policy files offline, or the stored policies; exits with 1 on a finding",
   "policy.json",
-  "--stored --since 0.2.0",
+  "--stored",
 )
   .argument("[file...]", "JSON policies; - is standard input")
   .addOption(
@@ -35,18 +34,12 @@ export const lintCommand = command(
       .choices(kinds)
       .conflicts("stored"),
   )
-  .addOption(
-    new Option(
-      "--since <release>",
-      "also report statements that this release applied differently",
-    ).choices(["0.2.0", "0.7.0"]),
-  )
   .option("--stored", "check the region's managed, inline, trust and key policies")
-  .run(async (files: string[], { kind, since, stored }: LintOptions, self: Command) => {
+  .run(async (files: string[], { kind, stored }: LintOptions, self: Command) => {
     if ((files.length === 0) === (stored === undefined)) {
       throw new UsageError("Cannot tell which policies to lint: pass either files or --stored");
     }
-    const order = { kind: "lint_policy", files, policyKind: kind, since } as const;
+    const order = { kind: "lint_policy", files, policyKind: kind } as const;
     await (stored === undefined ? runOffline(self, order) : lintStored(self, order));
   });
 

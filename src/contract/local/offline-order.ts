@@ -40,8 +40,6 @@ export interface LintPolicyOrder {
   readonly files: readonly string[];
   /** Inferred from each policy's elements unless given. */
   readonly policyKind?: "identity" | "resource" | "session" | "trust" | undefined;
-  /** Also report the statements that this release applied differently. */
-  readonly since?: "0.2.0" | "0.7.0" | undefined;
   /** A file of `StoredPolicies` as JSON, which can exceed the size of an argument. */
   readonly storedFile?: string | undefined;
 }

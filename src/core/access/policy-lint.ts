@@ -24,8 +24,7 @@ export interface LintFinding {
     | "QualifiedFunction"
     | "DirectDecrypt"
     | "PermissiveCondition"
-    | "NoEffect"
-    | "AppliedDifferently";
+    | "NoEffect";
   readonly message: string;
 }
 
@@ -44,7 +43,7 @@ export interface ActionCatalog {
   readonly awsNames: readonly { readonly name: string; readonly action: string }[];
 }
 
-export interface Context extends ActionCatalog {
+interface Context extends ActionCatalog {
   readonly policy: PolicyDocument;
   readonly kind: PolicyKind;
   /** Shared by all comparisons of one policy, which bounds the work. */
@@ -56,8 +55,8 @@ type Found = readonly [LintFinding["check"], string];
 
 const maxFindings = 25;
 
-export const aliasActions = ["kms:CreateAlias", "kms:UpdateAlias", "kms:DeleteAlias"];
-export const invokeFunction = "lambda:InvokeFunction";
+const aliasActions = ["kms:CreateAlias", "kms:UpdateAlias", "kms:DeleteAlias"];
+const invokeFunction = "lambda:InvokeFunction";
 
 /** At most `maxFindings`, in the order of the statements. */
 export function lintPolicy(
@@ -205,7 +204,7 @@ function isAliasMeantAsKey(statement: PolicyStatement, context: Context): boolea
   return !(listsKeys && (managesAliases || statement.effect === "allow"));
 }
 
-export const directDecryptFix =
+const directDecryptFix =
   "give kms:Decrypt a statement with the condition StringLike kms:ViaService secretsmanager.*.amazonaws.com for secrets, or Null kms:ViaService true for that data";
 
 function* lintKeyUse(statement: PolicyStatement, context: Context): Generator<Found> {
@@ -248,7 +247,7 @@ function isMeantForSecrets({ actions }: PolicyStatement, context: Context): bool
 }
 
 /** Any condition on `kms:ViaService` shows that the author has decided about direct calls. */
-export function allowsDirectDecrypt(statement: PolicyStatement, context: Context): boolean {
+function allowsDirectDecrypt(statement: PolicyStatement, context: Context): boolean {
   const { effect, actions, conditions } = statement;
   return (
     effect === "allow" &&
@@ -260,7 +259,7 @@ export function allowsDirectDecrypt(statement: PolicyStatement, context: Context
 }
 
 /** The unqualified ARN of each function that the policy allows only with a qualifier. */
-export function functionsOnlyQualified(statement: PolicyStatement, context: Context): string[] {
+function functionsOnlyQualified(statement: PolicyStatement, context: Context): string[] {
   const { effect, resources } = statement;
   if (effect !== "allow" || resources.sense !== "these") return [];
   const arns = resources.items.flatMap(
@@ -347,41 +346,37 @@ function overrides(deny: PolicyStatement, allow: PolicyStatement, context: Conte
 }
 
 /** Whether the policy belongs to the caller, and so can cover any resource. */
-export function isOfCaller({ kind }: Context): boolean {
+function isOfCaller({ kind }: Context): boolean {
   return kind === "identity" || kind === "session";
 }
 
 /** Whether listing an action takes it away from the caller. */
-export function isRestricting({ effect, actions }: PolicyStatement): boolean {
+function isRestricting({ effect, actions }: PolicyStatement): boolean {
   return (effect === "deny") === (actions.sense === "these");
 }
 
-export function allowsOf(action: string, context: Context): readonly PolicyStatement[] {
+function allowsOf(action: string, context: Context): readonly PolicyStatement[] {
   return context.policy.statements.filter(
     (statement) => statement.effect === "allow" && hasAction(statement, action, context),
   );
 }
 
-export function hasAction({ actions }: PolicyStatement, action: string, context: Context): boolean {
+function hasAction({ actions }: PolicyStatement, action: string, context: Context): boolean {
   return covers(actions, (item) => isAction(item, action, context));
 }
 
-export function isAction(item: string, action: string, context: Context): boolean {
+function isAction(item: string, action: string, context: Context): boolean {
   return matcher(item.toLowerCase(), context)(action.toLowerCase());
 }
 
-export function hasResource(
-  { resources }: PolicyStatement,
-  arn: string,
-  context: Context,
-): boolean {
+function hasResource({ resources }: PolicyStatement, arn: string, context: Context): boolean {
   return covers(resources, (item) => matcher(item, context)(arn));
 }
 
 type Reach = "none" | "some" | "all";
 
 /** How many of a service's resources of one type, such as `alias/`, a statement covers. */
-export function reachOf({ resources }: PolicyStatement, service: string, type: string): Reach {
+function reachOf({ resources }: PolicyStatement, service: string, type: string): Reach {
   const reaches = resources.items.map((item) => reachOfPattern(item, service, type));
   const isListed = resources.sense === "these";
   if (reaches.includes("all")) return isListed ? "all" : "none";

@@ -1,6 +1,5 @@
 // `holdfast access policy lint`: the region's policy linter, on files and without a region.
 import { readFile } from "node:fs/promises";
-import { lintUpgrade } from "../../core/access/policy-lint-upgrade.ts";
 import { lintPolicy } from "../../core/access/policy-lint.ts";
 import type { PolicyKind } from "../../core/access/policy-parse.ts";
 import type { LintPolicyOrder, StoredPolicies } from "../../contract/local/offline-order.ts";
@@ -12,19 +11,9 @@ import { OfflineRefusal, type Fact, type Report } from "./report.ts";
 /** The report is a failure if anything is found, or a stored policy could not be read. */
 export async function lintPolicies(order: LintPolicyOrder): Promise<Report> {
   const { policies, unread } = await policiesOf(order);
-  const { since } = order;
-  const findings = policies.flatMap(({ name, kind, text }) => {
-    const usual = lintPolicy(text, kind, actionCatalog);
-    // The findings of an upgrade include every direct decryption.
-    const found =
-      since === undefined
-        ? usual
-        : [
-            ...usual.filter(({ check }) => check !== "DirectDecrypt"),
-            ...lintUpgrade(text, kind, actionCatalog, since),
-          ];
-    return found.map((finding) => ({ file: name, ...finding }));
-  });
+  const findings = policies.flatMap(({ name, kind, text }) =>
+    lintPolicy(text, kind, actionCatalog).map((finding) => ({ file: name, ...finding })),
+  );
   const found: Fact = ["found", "Findings", findings.length];
   const report: Report =
     order.storedFile === undefined
