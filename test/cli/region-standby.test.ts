@@ -5,7 +5,6 @@ import { encodeToken, standbyMark } from "../../src/contract/peering-token.ts";
 import { CommandBench } from "./command-bench.ts";
 
 const issuer = { region: "far\naway", clusterId: "1", authority: "", addresses: ["127.0.0.1:1"] };
-const plain = encodeToken({ ...issuer, token: "x" });
 const standby = encodeToken({ ...issuer, token: `${standbyMark}x` });
 
 describe("holdfast audit search", () => {
@@ -38,11 +37,6 @@ describe("holdfast region", () => {
     assert.equal(result.exitCode, exitCode, result.stdout + result.stderr);
     return result.stderr;
   }
-
-  it("invite fails if an earlier release has ignored --standby", async () => {
-    await run("invite --standby", { ticket: standby }, 0);
-    assert.match(await run("invite --standby", { ticket: plain }, 1), /earlier release/);
-  });
 
   it("join names whom it would replace, and needs consent", async () => {
     const plan = await run(`join ${standby}`, { principals: [{ principal: "user/erika" }] }, 2);

@@ -9,7 +9,8 @@ import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
 import { runHoldfast, type Run } from "./run-holdfast.ts";
 
 function plan({ prefix }: { readonly prefix?: string }): object {
-  if (prefix === "older/") throw refuseCall("unknown_operation", {});
+  const denial = { principal: "p", action: "a", resource: "r" };
+  if (prefix === "denied/") throw refuseCall("access_denied", denial);
   if (prefix === "failing/") throw refuseCall("malformed_request", { reason: "Broken" });
   const environments = [{ name: "shop/prod/", isProtected: true }, { name: "shop/dev/" }];
   return prefix === "shop/" ? { environments, moreCount: 3, hiddenCount: 2 } : {};
@@ -65,15 +66,15 @@ describe("holdfast region unprotect", () => {
     assert.equal(isRemoved, true);
   });
 
-  it("keeps the rule without consent if the server has no plan", async () => {
-    assert.equal((await unprotect("older/", [])).exitCode, 2);
+  it("keeps the rule without consent if the plan is denied", async () => {
+    assert.equal((await unprotect("denied/", [])).exitCode, 2);
     assert.equal(isRemoved, false);
   });
 
   for (const [when, prefix, printed] of [
     ["after the warning", "shop/", /^Warning: Without this rule/],
     ["silently if no environment is concerned", "other/", /^$/],
-    ["silently if the server has no plan", "older/", /^$/],
+    ["silently if the plan is denied", "denied/", /^$/],
     ["even if the plan fails", "failing/", /^Warning: Could not check which environments/],
   ] as const) {
     it(`removes the rule with --yes, ${when}`, async () => {

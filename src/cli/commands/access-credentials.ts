@@ -17,7 +17,6 @@ import { principalArgument } from "./access-policies.ts";
 import { signOnOptions, signOnRequest, type SignOnOptions } from "./access-sign-on.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { describeOpening, ownerOptions, describeStoppedTrusts } from "./access-open-providers.ts";
-import { requireTrustSupport } from "../core/trust-support.ts";
 import type { IdentityProviderDescription } from "../../generated/public-contract.ts";
 
 type ProviderOptions = Partial<
@@ -209,7 +208,6 @@ export const credentialCommands = [
         trustAddresses: options.trustAddresses,
         forOwners: options.forOwners,
       };
-      if (options.forOwners !== undefined) await requireTrustSupport(client);
       const before =
         signOn?.enabled === true
           ? await client.describeIdentityProvider({ provider }).catch(() => undefined)
@@ -229,7 +227,7 @@ export const credentialCommands = [
       const text =
         options.forOwners === undefined
           ? describeNextStep(saved, name, options)
-          : describeOpening(saved, name, options);
+          : describeOpening(saved, name);
       return reply("PutIdentityProviderResponse", message, text);
     }),
 

@@ -5,7 +5,6 @@ import type {
   IdentityProviderDescription,
   PutIdentityProviderResponse,
 } from "../../generated/public-contract.ts";
-import { lackingTrusts } from "../core/trust-support.ts";
 import type { SignOnOptions } from "./access-sign-on.ts";
 
 export const ownerOptions = [
@@ -15,16 +14,11 @@ export const ownerOptions = [
   new Option("--no-for-owners", "stop those service tokens, until it is opened again"),
 ];
 
-/** Says whether the provider is now open. Throws `CommandFailure` if it should be, but is not. */
+/** Says whether the provider is now open. */
 export function describeOpening(
   { provider, issuer, audience, forOwners }: Partial<IdentityProviderDescription>,
   name: string,
-  wanted: { readonly forOwners?: boolean },
 ): string {
-  // During an upgrade, a node of the earlier release may have served the call.
-  if (wanted.forOwners && !forOwners) {
-    throw lackingTrusts(`${provider} was saved, but not opened to owners`);
-  }
   if (!forOwners) {
     return `${provider} is closed to owners, so the service tokens that trust its workloads do not work.`;
   }

@@ -1,5 +1,5 @@
 // `holdfast access policy lint`. Stored policies are linted here and not by the region, so that a
-// new release can check a region that still runs the old one.
+// new release can check a region that still runs the previous one.
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
 // `holdfast access`: the list of its commands, which other files declare.
+import assert from "node:assert/strict";
 import type { Command } from "commander";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import type { OwnGrant } from "../../generated/public-contract.ts";
@@ -30,7 +31,7 @@ const whoAmI = command(
 ).call(async (client, _options: object, self: Command) => {
   const { access, ...identity } = await client.whoAmI({ includeAccess: true });
   const { json } = reply("WhoAmIResponse", identity);
-  if (access === undefined) return { json: { ...json } };
+  assert(access !== undefined, "WhoAmI returns the access that it is asked for");
   const own = reply("OwnAccess", { ...access, holder: undefined }).json;
   const lines = isStructured(self) ? {} : { Grants: access.grants.map(describeGrant) };
   return { json: { ...json, ...own, ...lines } };

@@ -118,7 +118,7 @@ async function leaderFindings(
     return (await client.checkHealth(request)).findings;
   } catch (error) {
     if (!isCallError(error)) throw error;
-    return error.code === "unknown_operation" ? "a node runs an older release" : error.message;
+    return error.message;
   }
 }
 

@@ -9,10 +9,7 @@ import type { DescribeKeyUseResponse, KeyMetadata } from "../../generated/public
 import { isCallError } from "../core/errors.ts";
 import { formatOf, printEachWarning, printWarning, reply, type Output } from "../core/output.ts";
 
-/**
- * These calls only add to a command's output, and an older region or a lesser right must not fail
- * it.
- */
+/** These calls only add to a command's output, so a denial or an outage must not fail it. */
 async function ifAvailable<Result>(call: Promise<Result>): Promise<Result | undefined> {
   try {
     return await call;

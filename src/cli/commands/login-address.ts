@@ -43,7 +43,7 @@ interface Given {
   readonly prompt: HiddenPrompt;
 }
 
-/** What a console says of its region. An older or a disabled one says nothing. */
+/** What a console says of its region. A disabled one says nothing. */
 interface Discovery {
   readonly url?: string;
   readonly grpcPort?: number;

@@ -74,9 +74,7 @@ async function byPastedCode({ pageFor, redeem }: Attempt): Promise<string> {
   printErr(`Sign in with a browser on any machine, at:\n  ${pageFor(0)}\n`);
   using prompt = new HiddenPrompt();
   const pasted = await prompt.ask("Paste the code that it shows (hidden): ");
-  // A node of release 0.3.0 shows no code, but leaves it in the browser's address.
-  const [, code] = /^(?:\S*[?#]code=)?([\w-]{1,6000})$/.exec(pasted) ?? [];
-  if (code !== undefined) return await redeem(code);
+  if (/^[\w-]{1,6000}$/.test(pasted)) return await redeem(pasted);
   throw new CommandFailure("sso_failed", "That is not a code.", "Run the command again.");
 }
 

@@ -6,7 +6,6 @@ import type { HoldfastClient } from "../../client/client.ts";
 import type { ForgetRegionResponse } from "../../generated/public-contract.ts";
 import { command } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
-import { CommandFailure } from "../core/errors.ts";
 import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { failOverFromStolen, regionTimeout } from "./region-failover.ts";
@@ -45,14 +44,6 @@ export const forgetCommand = command(
     );
     if (stolen === undefined) {
       return outputOf(region, await client.forgetRegion({ region }), options);
-    }
-    // An earlier release ignores the field.
-    if (plan.standsIn === undefined) {
-      throw new CommandFailure(
-        "upgrade_under_way",
-        "This region runs an earlier release",
-        "Upgrade it, or fail over and run this command without --stolen.",
-      );
     }
     return forgetStolen(client, { region, plan }, self);
   }, regionTimeout);

@@ -174,13 +174,10 @@ async function unprotect(client: HoldfastClient, flags: RuleFlags & PlanOptions)
   return reply("UnprotectRegionResponse", message, { text, isFailure, isUnmatched: true });
 }
 
-/**
- * No failure of the plan may prevent the removal. An earlier release has no plan, and the removal
- * itself reports a denial.
- */
+/** No failure of the plan may prevent the removal. The removal itself reports a denial. */
 function describeFailedPlan(error: unknown): string | undefined {
   if (!isCallError(error)) throw error;
-  if (["unknown_operation", "access_denied"].includes(error.code)) return undefined;
+  if (error.code === "access_denied") return undefined;
   return `Could not check which environments would stop. ${error.message}`;
 }
 

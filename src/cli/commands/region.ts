@@ -58,14 +58,6 @@ const declared = [
     .option("--standby", "make that region the standby: it receives all identities and secrets")
     .call(async (client, { for: lifetimeSeconds, standby }: { for?: number; standby?: true }) => {
       const message = await client.inviteRegion({ lifetimeSeconds, standby });
-      // An earlier release ignores the field.
-      if (standby && (await standbyInviter(message.ticket ?? "")) === undefined) {
-        throw new CommandFailure(
-          "upgrade_under_way",
-          "This region runs an earlier release, which cannot invite a standby",
-          "Upgrade every node of both regions, and repeat the command.",
-        );
-      }
       return reply("InviteRegionResponse", message, message.ticket ?? "");
     }),
 

@@ -71,7 +71,7 @@ export async function warnOfObjections(
     const { findings } = await client.checkRotation(request);
     const shown = findings.filter((each) => each.verdict !== "works" && isRelevant(each));
     for (const { sentence } of shown) printWarning(String(sentence), self);
-    // A server up to 0.7.0 names no objection, but fails the check.
+    // A copy of the previous credential can fail the check without being an objection.
     return shown.some((each) => isOpenObjection(each) || each.verdict === "fails");
   } catch (error) {
     if (!isCallError(error) || error.code === "unreachable") throw error;

@@ -4,7 +4,7 @@ import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import { collect, command } from "../core/command.ts";
-import { CommandFailure, UsageError } from "../core/errors.ts";
+import { UsageError } from "../core/errors.ts";
 import { readText } from "../core/input.ts";
 import { isStructured, reply } from "../core/output.ts";
 
@@ -71,15 +71,6 @@ With the level own, you can create one for your own environments or folders.`,
       const request = { name, url, format, eventTypes, secretPrefixes, caCertificates };
       const signingKey = await signingKeyOf(options);
       const message = await client.createWebhook({ ...request, inherited, signingKey });
-      const isKeyIgnored = signingKey !== undefined && message.signingKey !== signingKey;
-      if (isKeyIgnored || message.webhook?.inherited !== inherited) {
-        await client.deleteWebhook({ name });
-        throw new CommandFailure(
-          "upgrade_under_way",
-          `The webhook was not kept, because a node of an earlier release ignored ${isKeyIgnored ? "its signing key" : "--inherited"}.`,
-          "Upgrade every node of this region, and try again.",
-        );
-      }
       await adviseOnStandbys(
         client,
         message.webhook?.name ?? name,

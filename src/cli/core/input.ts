@@ -192,7 +192,7 @@ export function mayPrompt(self: Command): boolean {
   return process.stdin.isTTY && process.stderr.isTTY && !(yes ?? dryRun) && !isStructured(self);
 }
 
-/** Scripts written for earlier releases do not expect a prompt. */
+/** Whether a person types the input and reads the output. */
 export function isInteractive(self: Command): boolean {
   return process.stdin.isTTY && process.stdout.isTTY && !isStructured(self);
 }

@@ -10,7 +10,7 @@ export async function requireTrustSupport(client: HoldfastClient): Promise<void>
   if (releaseFeatureLevel < since.trusts) throw lackingTrusts("Nothing was changed");
 }
 
-export function lackingTrusts(outcome: string): CommandFailure {
+function lackingTrusts(outcome: string): CommandFailure {
   return new CommandFailure(
     "operation_unimplemented",
     `${outcome}, because the server's release has no service tokens that trust a workload.`,
