@@ -1,4 +1,4 @@
-// The commands, arguments and flags that a release's manual shows, as command lines that it accepted.
+// The commands, arguments and flags that a release's manual shows, as command lines.
 import assert from "node:assert/strict";
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
