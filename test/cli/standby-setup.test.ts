@@ -61,20 +61,6 @@ describe("setting up a standby", () => {
     assert.deepEqual((await america.client.listRegions({})).regions, []);
   });
 
-  it("is rejected by a region below the feature level, which leaves the token valid", async () => {
-    await using old = await startDevNode({
-      region: "sa-east-1",
-      settings: { maxFeatureLevel: 15 },
-    });
-
-    for (const line of [`region join ${token} --yes`, "region invite --standby"]) {
-      const { exitCode, stderr } = await run(old, line);
-      assert.notEqual(exitCode, 0);
-      assert.match(stderr, /upgrade/i);
-    }
-    assert.deepEqual((await america.client.listRegions({})).regions, []);
-  });
-
   it("reports readiness, and prints lines that sign the operator in", async () => {
     const printed = await must(europe, `region join ${token}`, "yes\n");
 

@@ -211,21 +211,3 @@ describeConsole(
   // A cluster of its own.
   { shape: { regions: ["eu-west-1"], nodesPerRegion: 1 } },
 );
-
-describeConsole(
-  "a region that is not upgraded",
-  (harness) => {
-    it("offers no proposals", async () => {
-      await harness.client.createSecret({ name: "shop/prod/KEY", secretString: "x" });
-      const token = await harness.createUser("reader");
-      await harness.client.putGrant({ holder: "user/reader", level: "read", prefix: "shop/" });
-      const page = await harness.open(grid, { token });
-
-      await shown(page, "Read only");
-      await button(page, "View shop/prod/KEY").waitFor();
-      assert.equal(await page.getByText(/propos/i).count(), 0);
-      assert.doesNotMatch((await trafficOf(page)).map(({ url }) => url).join(), /ListProposals/);
-    });
-  },
-  { settings: { maxFeatureLevel: 15 } },
-);

@@ -310,14 +310,3 @@ describeConsole(
   },
   { shape },
 );
-
-describeConsole(
-  "the console of a region that is too old for syncs",
-  (harness) => {
-    it("neither offers a sync nor asks for any", async () => {
-      await storeAll(harness.client, { "old/prod/KEY": "key", "old/prod/.environment": {} });
-      await assertNoSyncs(await openAs(harness, "own", "old"), "old/prod/");
-    });
-  },
-  { settings: { maxFeatureLevel: 18 } },
-);

@@ -139,16 +139,6 @@ describe("a defined environment on the command line", () => {
     await admin.fails("env create _a", /start with a letter or digit/);
   });
 
-  it("has no leading slash at level 16, because 0.6.0 could not parse it", async () => {
-    await using held = await startDevNode({ settings: { maxFeatureLevel: 16 } });
-    await held.holdfast("set -e /dev/ A=1");
-    await held.holdfast("env create dev/");
-
-    for (const words of ["create /dev/", "update dev/ --include /dev/"]) {
-      await assert.rejects(held.holdfast(`env ${words} --yes`), /upgrade/i);
-    }
-  });
-
   it("names who lacks a secret that it begins to use, and one that it no longer needs", async () => {
     const admin = await withStaging();
     await admin.store({ "keys/K": "k" });

@@ -104,10 +104,6 @@ describe("a node's record of a repeated read of an environment", () => {
   it("is in full without compactAudit", async () => {
     assert.equal(await isCompactWith({ compactAudit: undefined }), false);
   });
-
-  it("is in full below feature level 17, where a reader could miss the sources", async () => {
-    assert.equal(await isCompactWith({ maxFeatureLevel: 16 }), false);
-  });
 });
 
 describe("the records of a dry run of 101 secrets", () => {

@@ -172,13 +172,6 @@ export const breakages: readonly Breakage[] = [
     cause: configure({ region: "eu-west-1" }),
   },
   {
-    when: "maxFeatureLevel is below the level of the data",
-    check: "restart",
-    says: /but maxFeatureLevel is 12/,
-    needsData: true,
-    cause: configure({ maxFeatureLevel: 12 }),
-  },
-  {
     when: "the configuration names an empty data directory",
     check: "restart",
     says: /moved is empty/,

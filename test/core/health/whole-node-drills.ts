@@ -149,13 +149,6 @@ export const wholeNodeDrills: readonly Drill<WholeNodeSite>[] = [
     },
   },
   {
-    check: "status/versions",
-    when: "a feature level that is held",
-    cause: (site) => site.restart({ dataDir: "held", maxFeatureLevel: 17 }),
-    prints: /^warning: .* held at feature level 17 by n1.* remove maxFeatureLevel/,
-    remedy: (site) => site.restart({ maxFeatureLevel: undefined }),
-  },
-  {
     check: "status/backups",
     when: "a destination that has gone",
     prepare: (site) => site.restart({ backup }),

@@ -93,31 +93,25 @@ describe("a write to a rotated login", () => {
     assert.deepEqual(await datesOf(node), before);
   });
 
-  for (const [maxFeatureLevel, days] of [
-    [18, 10],
-    [19, 0],
-  ] as const) {
-    it(`by a set-up moves the date by ${days} days at feature level ${maxFeatureLevel}`, async () => {
-      const clock = new MovableClock();
-      await using node = await startDevNode({ clock, settings: { maxFeatureLevel } });
-      const { client } = node;
-      await client.createSecret({ name: secretId, secretString: loginWith() });
-      const rotationRules = { automaticallyAfterDays: 30 };
-      const schedule = {
-        rotationLambdaArn: "random-value",
-        rotationRules,
-        rotateImmediately: false,
-      };
-      await client.rotateSecret({ secretId, ...schedule });
-      const dueBy = async () =>
-        Number((await client.describeSecret({ secretId })).nextRotationDate);
-      const before = await dueBy();
-      clock.advance(10 * dayMs);
+  it("by a set-up keeps the date on a whole node", async () => {
+    const clock = new MovableClock();
+    await using node = await startDevNode({ clock });
+    const { client } = node;
+    await client.createSecret({ name: secretId, secretString: loginWith() });
+    const rotationRules = { automaticallyAfterDays: 30 };
+    const schedule = {
+      rotationLambdaArn: "random-value",
+      rotationRules,
+      rotateImmediately: false,
+    };
+    await client.rotateSecret({ secretId, ...schedule });
+    const dueBy = async () => Number((await client.describeSecret({ secretId })).nextRotationDate);
+    const before = await dueBy();
+    clock.advance(10 * dayMs);
 
-      const clientRequestToken = samePasswordPrefix + token(1);
-      await client.putSecretValue({ secretId, clientRequestToken, secretString: loginWith() });
+    const clientRequestToken = samePasswordPrefix + token(1);
+    await client.putSecretValue({ secretId, clientRequestToken, secretString: loginWith() });
 
-      assert.equal(await dueBy(), before + days * dayMs);
-    });
-  }
+    assert.equal(await dueBy(), before);
+  });
 });
