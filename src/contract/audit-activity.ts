@@ -18,8 +18,7 @@ export const proposalSightings: readonly string[] = ["CreateProposal", "GetPropo
 export const decryptions: readonly string[] = ["Decrypt", "ReEncrypt"];
 /**
  * The caller of these operations knows a plaintext too, which it has supplied or received as a data
- * key. The key is the activity's `id`, and there is no target: the command of 0.8.0 would report a
- * target of an operation that it does not expect as a change of access.
+ * key. The key is the activity's `id`, and there is no target.
  */
 export const encryptions: readonly string[] = ["Encrypt", "GenerateDataKey"];
 

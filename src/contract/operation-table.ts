@@ -48,33 +48,19 @@ export interface Row<Input extends string = string, Output extends string = stri
   readonly anyRegion?: true;
   /** CallRegion may pass it to another region. It must be safe to repeat, and return no value. */
   readonly isRelayed?: true;
-
-  /**
-   * The operation, or only its `newFields`, need this feature level. The node that receives the
-   * request checks, because an older leader would ignore a field that it does not know.
-   */
-  readonly since?: number;
-  readonly newFields?: readonly Input[];
-  /** The levels of the fields that are newer than `since`. */
-  readonly laterFields?: Readonly<Partial<Record<Input, number>>>;
 }
 
 /** One action covers every write to a managed policy, so that a Deny of it cannot be avoided. */
-const policyChange = {
-  kind: "write",
-  on: "arn",
-  action: "holdfast:PutPolicy",
-  since: 13,
-} as const;
+const policyChange = { kind: "write", on: "arn", action: "holdfast:PutPolicy" } as const;
 
 /** Needs no permission, because an approval rule decides. A Deny of the action still applies. */
-const requestChange = { kind: "write", on: "arn", since: 14, anyRegion: true } as const;
+const requestChange = { kind: "write", on: "arn", anyRegion: true } as const;
 
 /** Proposals are stored in the region that accepts the writes. */
-const onProposal = { on: "arn", since: 16, orActive: true } as const;
+const onProposal = { on: "arn", orActive: true } as const;
 
 /** Every region that has a key's material serves these, so a client may try the standby. */
-const withKey = { kind: "read", on: "arn", since: 18, anyRegion: true } as const;
+const withKey = { kind: "read", on: "arn", anyRegion: true } as const;
 
 /** A caller who may change a key's policy can already give any principal access to the key. */
 const keyGrantChange = {
@@ -82,12 +68,11 @@ const keyGrantChange = {
   on: "arn",
   action: "kms:PutKeyPolicy",
   rate: "access",
-  since: 18,
   anyRegion: true,
 } as const;
 
 /** Only the region that manages identities changes a sync, and knows its state. */
-const onSync = { kind: "write", on: "arn", since: 19, orActive: true } as const;
+const onSync = { kind: "write", on: "arn", orActive: true } as const;
 
 const ofDataKey = ["keyId", "encryptionContext", "keySpec", "numberOfBytes", "dryRun"] as const;
 
@@ -276,9 +261,6 @@ export const publicRows: {
     audit: ["clientRequestToken", "dryRun"],
     retry: "token",
     orActive: true,
-    since: 16,
-    newFields: ["checkEnvironments"],
-    laterFields: { sourcesOf: 17 },
   },
   GetSecretHistory: {
     kind: "read",
@@ -312,11 +294,7 @@ export const publicRows: {
   },
 
   // Keys
-  CreateKey: {
-    kind: "write",
-    on: "*",
-    audit: ["aliasName", "tags", "policy"],
-  },
+  CreateKey: { kind: "write", on: "*", audit: ["aliasName", "tags", "policy"] },
   DescribeKey: { kind: "read", on: "arn", audit: ["keyId"] },
   ListKeys: { kind: "read", on: "*", audit: ["limit"] },
   UpdateKeyDescription: { kind: "write", on: "arn", audit: ["keyId"] },
@@ -336,13 +314,7 @@ export const publicRows: {
     audit: ["keyId", "pendingWindowInDays", "force"],
   },
   CancelKeyDeletion: { kind: "write", on: "arn", audit: ["keyId"] },
-  RotateKeyOnDemand: {
-    kind: "write",
-    on: "arn",
-    audit: ["keyId", "destroyRetired", "force"],
-    since: 18,
-    newFields: ["force"],
-  },
+  RotateKeyOnDemand: { kind: "write", on: "arn", audit: ["keyId", "destroyRetired", "force"] },
   EnableKeyRotation: { kind: "write", on: "arn", audit: ["keyId", "rotationPeriodInDays"] },
   DisableKeyRotation: { kind: "write", on: "arn", audit: ["keyId"] },
 
@@ -363,7 +335,6 @@ export const publicRows: {
   GenerateDataKey: { ...withKey, audit: ofDataKey },
   GenerateDataKeyWithoutPlaintext: { ...withKey, audit: ofDataKey },
   GenerateRandom: { kind: "read", on: "*", audit: ["numberOfBytes"], anyRegion: true },
-  // It needs no feature level, because `key show` calls it and must not wait for an upgrade.
   DescribeKeyUse: {
     kind: "lead",
     on: "arn",
@@ -380,13 +351,13 @@ export const publicRows: {
   ListMembers: { kind: "lead", on: "*", audit: [] },
   InviteMember: { kind: "write", on: "*", audit: ["nodeId", "lifetimeSeconds", "learner"] },
   ListJoinTokens: { kind: "read", on: "*", audit: [] },
-  RevokeJoinToken: { kind: "write", on: "*", audit: ["tokenId"], since: 14 },
+  RevokeJoinToken: { kind: "write", on: "*", audit: ["tokenId"] },
   PromoteMember: { kind: "write", on: "*", audit: ["nodeId"] },
   ReplaceMember: { kind: "write", on: "*", audit: ["nodeId", "replacementId"] },
   RemoveMember: { kind: "write", on: "*", audit: ["nodeId", "force"] },
   TransferLeadership: { kind: "write", on: "*", audit: ["nodeId"] },
-  RotateCa: { kind: "write", on: "*", audit: ["step", "skipRegions"], since: 14 },
-  DescribeCa: { kind: "lead", on: "*", audit: [], since: 14 },
+  RotateCa: { kind: "write", on: "*", audit: ["step", "skipRegions"] },
+  DescribeCa: { kind: "lead", on: "*", audit: [] },
   ListAuditHeads: { kind: "read", on: "*", audit: [] },
   ListExposures: {
     isRelayed: true,
@@ -394,7 +365,6 @@ export const publicRows: {
     on: "*",
     audit: ["accepted", "acceptOnly"],
     isPage: true,
-    since: 14,
   },
   ResumeCluster: { kind: "write", on: "*", audit: ["dryRun"] },
   DismissFollowUp: { kind: "write", on: "*", audit: ["id"] },
@@ -414,14 +384,8 @@ export const publicRows: {
       "since",
       "until",
     ],
-    since: 19,
-    newFields: ["folder", "category"],
   },
-  GetUsage: {
-    kind: "read",
-    on: "*",
-    audit: ["month"],
-  },
+  GetUsage: { kind: "read", on: "*", audit: ["month"] },
   ListUnusedSecrets: {
     kind: "read",
     isPage: true,
@@ -471,7 +435,6 @@ export const publicRows: {
     rate: "listSecrets",
     audit: ["folder"],
     isRelayed: true,
-    since: 19,
   },
   ListEnvironments: {
     kind: "read",
@@ -490,7 +453,6 @@ export const publicRows: {
     audit: ["name", "isProtected", "dryRun"],
     retry: "replayed",
     orActive: true,
-    since: 18,
   },
 
   // Regions
@@ -498,16 +460,11 @@ export const publicRows: {
   InviteRegion: { kind: "write", on: "*", audit: ["lifetimeSeconds", "standby"] },
   JoinRegion: { kind: "write", on: "*", audit: ["standby"] },
   ForgetRegion: { kind: "write", on: "*", audit: ["region", "dryRun", "stolen"] },
-  CompareRegion: {
-    kind: "write",
-    on: "*",
-    audit: ["region", "decide", "force"],
-  },
+  CompareRegion: { kind: "write", on: "*", audit: ["region", "decide", "force"] },
   ShareIdentities: { kind: "write", on: "*", audit: ["region"] },
   FollowIdentities: { kind: "write", on: "*", audit: ["region", "force"] },
   ProtectRegion: { kind: "write", on: "*", audit: ["to", "prefix", "tags"] },
   UnprotectRegion: { kind: "write", on: "*", audit: ["to", "prefix", "tags"] },
-  // This is no flag of UnprotectRegion, because an earlier release would ignore it and go ahead.
   PlanUnprotectRegion: {
     kind: "read",
     on: "*",
@@ -527,25 +484,9 @@ export const publicRows: {
   FailOver: { kind: "write", on: "*", audit: ["from", "prefix", "dryRun", "name"] },
   FailBack: { kind: "write", on: "*", audit: ["prefix", "dryRun", "name", "keepNew", "takeNew"] },
   ListOrphans: { kind: "read", on: "*", audit: ["prefix"] },
-  GetOrphan: {
-    kind: "read",
-    on: "*",
-    audit: ["id"],
-  },
-  AdoptOrphan: {
-    kind: "write",
-    on: "*",
-    audit: ["id", "label", "dryRun", "prefixes", "forced"],
-    since: 17,
-    newFields: ["prefixes"],
-  },
-  DiscardOrphan: {
-    kind: "write",
-    on: "*",
-    audit: ["id", "dryRun", "prefixes"],
-    since: 17,
-    newFields: ["prefixes"],
-  },
+  GetOrphan: { kind: "read", on: "*", audit: ["id"] },
+  AdoptOrphan: { kind: "write", on: "*", audit: ["id", "label", "dryRun", "prefixes", "forced"] },
+  DiscardOrphan: { kind: "write", on: "*", audit: ["id", "dryRun", "prefixes"] },
 
   // Rotation
   ListRotations: { kind: "read", on: "*", audit: ["failed", "overdue", "maxResults"] },
@@ -569,7 +510,6 @@ export const publicRows: {
     action: "secretsmanager:RotateSecret",
     audit: ["secretId", "keys"],
     retry: "replayed",
-    since: 18,
   },
   RetryRotation: { kind: "write", on: "secret", audit: ["secretId"] },
   AbandonRotation: { kind: "write", on: "secret", audit: ["secretId"] },
@@ -591,29 +531,20 @@ export const publicRows: {
       "graceSeconds",
       "maxHolders",
     ],
-    since: 14,
   },
   UpdateLeasedSecret: {
     kind: "write",
     on: "secret",
     audit: ["secretId", "superuser", "periodSeconds", "graceSeconds", "maxHolders"],
-    since: 14,
   },
   ListLeases: { kind: "lead", on: "secret", audit: ["secretId"] },
-  RevokeLeases: {
-    kind: "write",
-    on: "secret",
-    audit: ["secretId", "leaseId", "who", "forget"],
-    since: 14,
-  },
+  RevokeLeases: { kind: "write", on: "secret", audit: ["secretId", "leaseId", "who", "forget"] },
 
   // Webhooks
   CreateWebhook: {
     kind: "write",
     on: "arn",
     audit: ["name", "format", "eventTypes", "secretPrefixes", "inherited"],
-    since: 17,
-    newFields: ["inherited"],
   },
   ListWebhooks: { kind: "read", on: "*", audit: [] },
   DescribeWebhook: { kind: "lead", on: "arn", audit: ["name"] },
@@ -626,8 +557,6 @@ export const publicRows: {
     kind: "write",
     on: "arn",
     audit: ["principal", "permissionsBoundary", "tags", "path", "maxSessionSeconds", "trustPolicy"],
-    since: 13,
-    newFields: ["path", "description", "maxSessionSeconds"],
   },
   DescribePrincipal: { kind: "read", on: "arn", audit: ["principal"] },
   ListPrincipals: { kind: "read", on: "*", audit: ["maxResults", "kind", "pathPrefix"] },
@@ -643,36 +572,12 @@ export const publicRows: {
       "maxSessionSeconds",
       "trustPolicy",
     ],
-    since: 13,
-    newFields: ["description", "maxSessionSeconds"],
   },
-  DeletePrincipal: {
-    kind: "write",
-    on: "arn",
-    audit: ["principal"],
-    since: 13,
-    newFields: ["onlyIfEmpty"],
-  },
-  CreateGroup: {
-    kind: "write",
-    on: "arn",
-    audit: ["group", "path"],
-    since: 13,
-    newFields: ["path"],
-  },
+  DeletePrincipal: { kind: "write", on: "arn", audit: ["principal"] },
+  CreateGroup: { kind: "write", on: "arn", audit: ["group", "path"] },
   DescribeGroup: { kind: "read", on: "arn", audit: ["group"] },
-  ListGroups: {
-    kind: "read",
-    on: "*",
-    audit: ["maxResults", "pathPrefix", "member"],
-  },
-  DeleteGroup: {
-    kind: "write",
-    on: "arn",
-    audit: ["group"],
-    since: 13,
-    newFields: ["onlyIfEmpty"],
-  },
+  ListGroups: { kind: "read", on: "*", audit: ["maxResults", "pathPrefix", "member"] },
+  DeleteGroup: { kind: "write", on: "arn", audit: ["group"] },
   AddToGroup: { kind: "write", on: "arn", audit: ["principal", "group"] },
   RemoveFromGroup: { kind: "write", on: "arn", audit: ["principal", "group"] },
   PutPolicy: { kind: "write", on: "arn", audit: ["policyName", "holder", "policyDocument"] },
@@ -722,13 +627,7 @@ export const publicRows: {
     audit: ["role", "sessionName", "durationSeconds", "policyArns"],
     action: "sts:AssumeRoleWithWebIdentity",
   },
-  EndSessions: {
-    kind: "write",
-    on: "arn",
-    audit: ["principal", "subject"],
-    since: 14,
-    newFields: ["subject"],
-  },
+  EndSessions: { kind: "write", on: "arn", audit: ["principal", "subject"] },
   CreateConsoleLink: { kind: "read", on: "*", audit: [] },
   RedeemConsoleLink: { kind: "write", on: "anyone", audit: [] },
   EndConsoleSession: { kind: "write", on: "anyone", audit: [] },
@@ -748,9 +647,6 @@ export const publicRows: {
       "trustAddresses",
       "forOwners",
     ],
-    since: 13,
-    newFields: ["audiences", "thumbprints", "tags"],
-    laterFields: { trustAddresses: 15, forOwners: 19 },
   },
   DescribeIdentityProvider: { kind: "read", on: "arn", audit: ["provider"] },
   UpdateIdentityProvider: {
@@ -766,8 +662,6 @@ export const publicRows: {
       "authorities",
       "trustAddresses",
     ],
-    since: 13,
-    laterFields: { trustAddresses: 15 },
   },
   ListIdentityProviders: { kind: "read", on: "*", audit: ["maxResults"] },
   DeleteIdentityProvider: { kind: "write", on: "arn", audit: ["provider"] },
@@ -778,23 +672,16 @@ export const publicRows: {
     on: "arn",
     audit: ["provider", "enabled", "scopes", "groupsClaim"],
     action: "holdfast:PutIdentityProvider",
-    since: 14,
   },
-  GetSignOnCredentials: { kind: "read", on: "*", audit: [], since: 14 },
+  GetSignOnCredentials: { kind: "read", on: "*", audit: [] },
   RegisterManagingService: {
     kind: "write",
     on: "*",
     audit: ["name", "principal", "rotationFunction"],
-    since: 13,
   },
   ListManagingServices: { kind: "read", on: "*", audit: ["maxResults"] },
-  DeregisterManagingService: { kind: "write", on: "*", audit: ["name"], since: 13 },
-  ReleaseSecret: {
-    kind: "write",
-    on: "secret",
-    audit: ["secretId"],
-    since: 13,
-  },
+  DeregisterManagingService: { kind: "write", on: "*", audit: ["name"] },
+  ReleaseSecret: { kind: "write", on: "secret", audit: ["secretId"] },
   ExplainDecision: { kind: "local", on: "*", audit: ["decisionId"] },
   CheckPermissions: { kind: "read", on: "anyone", audit: [] },
   TestAccess: { kind: "read", on: "arn", audit: ["principal", "action", "resource"] },
@@ -804,18 +691,15 @@ export const publicRows: {
     kind: "write",
     on: "arn",
     audit: ["holder", "level", "prefix", "durationSeconds", "dryRun"],
-    since: 14,
-    laterFields: { dryRun: 17 },
   },
-  DeleteGrant: { kind: "write", on: "arn", audit: ["holder", "prefix"], since: 14 },
+  DeleteGrant: { kind: "write", on: "arn", audit: ["holder", "prefix"] },
   ListGrants: { kind: "read", on: "arn", audit: ["holder", "prefix"] },
   PutApprovalRule: {
     kind: "write",
     on: "arn",
     audit: ["prefix", "level", "approvers", "required", "maxSeconds", "requesters", "breakGlass"],
-    since: 14,
   },
-  DeleteApprovalRule: { kind: "write", on: "arn", audit: ["prefix", "level"], since: 14 },
+  DeleteApprovalRule: { kind: "write", on: "arn", audit: ["prefix", "level"] },
   ListApprovalRules: { kind: "read", on: "arn", audit: ["prefix"] },
   RequestAccess: { ...requestChange, audit: ["level", "prefix", "durationSeconds", "breakGlass"] },
   ListAccessRequests: { kind: "read", on: "arn", audit: ["state", "requester"], anyRegion: true },
@@ -843,21 +727,18 @@ export const publicRows: {
     kind: "write",
     on: "arn",
     audit: ["prefix", "name", "level", "kind", "lifetimeSeconds", "provider", "subject"],
-    since: 18,
-    laterFields: { provider: 19, subject: 19 },
   },
   ListServiceTokens: { kind: "read", on: "arn", audit: ["prefix"] },
   RenewServiceToken: {
     kind: "write",
     on: "arn",
     audit: ["prefix", "name", "overlapSeconds", "lifetimeSeconds"],
-    since: 18,
   },
-  RevokeServiceToken: { kind: "write", on: "arn", audit: ["prefix", "name"], since: 18 },
+  RevokeServiceToken: { kind: "write", on: "arn", audit: ["prefix", "name"] },
 
   // Syncs
-  AllowSyncDestination: { kind: "write", on: "*", audit: ["destination", "url"], since: 19 },
-  DisallowSyncDestination: { kind: "write", on: "*", audit: ["destination", "url"], since: 19 },
+  AllowSyncDestination: { kind: "write", on: "*", audit: ["destination", "url"] },
+  DisallowSyncDestination: { kind: "write", on: "*", audit: ["destination", "url"] },
   CreateSync: {
     ...onSync,
     audit: ["prefix", "name", "destination", "url", "selection", "adopt", "dryRun"],
@@ -871,7 +752,7 @@ export const publicRows: {
 
   // People
   ListPeople: { kind: "read", on: "*", audit: ["who"] },
-  ReassignAddress: { kind: "write", on: "arn", audit: ["who", "subject", "samePerson"], since: 15 },
+  ReassignAddress: { kind: "write", on: "arn", audit: ["who", "subject", "samePerson"] },
 
   // Incidents
   ListSecretAccess: { kind: "read", on: "secret", audit: ["secretId", "action"], isRelayed: true },
@@ -896,13 +777,7 @@ export const publicRows: {
     action: "holdfast:SearchAudit",
     isRelayed: true,
   },
-  FindCopies: {
-    kind: "read",
-    on: "*",
-    audit: [],
-    action: "holdfast:SearchAudit",
-    isRelayed: true,
-  },
+  FindCopies: { kind: "read", on: "*", audit: [], action: "holdfast:SearchAudit", isRelayed: true },
   TracePermissions: {
     kind: "read",
     on: "arn",
@@ -914,17 +789,11 @@ export const publicRows: {
     kind: "write",
     on: "arn",
     audit: ["who", "dryRun", "withoutSource", "accepted", "acceptOnly"],
-    since: 14,
     isRelayed: true,
   },
-  Reinstate: { kind: "write", on: "arn", audit: ["who"], since: 14 },
+  Reinstate: { kind: "write", on: "arn", audit: ["who"] },
   CallRegion: { kind: "read", on: "*", audit: ["region", "operation"], retry: "once" },
 
   // Watch
-  Watch: {
-    kind: "read",
-    on: "*",
-    action: "secretsmanager:ListSecrets",
-    audit: [],
-  },
+  Watch: { kind: "read", on: "*", action: "secretsmanager:ListSecrets", audit: [] },
 };

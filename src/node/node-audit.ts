@@ -11,7 +11,6 @@ import type { TrailSigner } from "../core/audit/trail-signature.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
 import { certificatesIn } from "../core/crypto/certificate-text.ts";
-import { supports } from "../core/machine/feature-level.ts";
 import type { StateView } from "../core/machine/state-view.ts";
 import type { Log } from "../core/observability/log.ts";
 import type { NodeTrail, KeyringHolder } from "../core/services/deps.ts";
@@ -24,7 +23,6 @@ import type { JobDeps } from "../core/services/background-job.ts";
 import type { TrailRetention } from "../core/audit/trail-retention.ts";
 import { auditDirectory, createRetention } from "./audit-retention.ts";
 import { isOfFullDisk } from "./exit.ts";
-import type { since } from "../contract/feature-levels.ts";
 
 export interface NodeAudit extends NodeTrail {
   readonly gate: AuditGate;
@@ -80,14 +78,12 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
   const events = new NodeEvents(report);
   report("StartNode");
   reportCertificates(deps, report);
-  const isCompact = (kind: keyof typeof since): boolean =>
-    configuration.compactAudit === true && supports(deps.raft.view, kind);
   const gate = new AuditGate({
     region,
     account,
     clock,
     entropy,
-    isCompact,
+    isCompact: configuration.compactAudit === true,
     trail: trail ?? nowhere,
   });
   return {

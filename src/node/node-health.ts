@@ -23,14 +23,13 @@ async function reportOf(node: OpenedNode, freshness: Freshness): Promise<NodeRep
     ...settingsOf(node),
     consoleUrl: node.configuration.console.enabled ? consoleUrlOf(node.configuration) : "",
     nextStart,
-    unsealing: nextStart.unsealing[0],
-    testsKeyProgram: true,
     certificates: node.certificates.chains(),
     serverCaProblem: node.certificates.serverCaProblem(),
     foreignAuditBytes: node.audit.files?.retention.foreignBytes,
     auditedSince: node.audit.files ? node.audit.files.retention.coveredSince : "off",
     isAuditWritable: node.audit.health()?.isWritable ?? true,
     auditFileLostAt: node.audit.health()?.lostFileAt,
+    auditShipping: [],
     ...node.features.fields("report"),
   };
 }

@@ -1,13 +1,12 @@
 // The pending proposals. The navigation and a proposal's page share one poll.
 import type { UseQueryResult } from "@tanstack/react-query";
 import type { Proposal } from "../../generated/public-contract.ts";
-import { useCan, useIsUpgradedFor } from "../ui/can.ts";
+import { useCan } from "../ui/can.ts";
 import { useWholeList, type WholeList } from "../ui/whole-list.ts";
 
-/** Whether every node of the region is upgraded, and the user may list them. */
+/** Whether the user may list them. */
 export function useHasProposals(): boolean {
-  const isUpgraded = useIsUpgradedFor("ListProposals");
-  return useCan("ListProposals") === true && isUpgraded;
+  return useCan("ListProposals") === true;
 }
 
 export function usePendingProposals(): UseQueryResult<WholeList<Proposal>> {

@@ -2,7 +2,7 @@
 import { useQuery } from "@tanstack/react-query";
 import type { AllowedDestination, SyncDescription } from "../../generated/public-contract.ts";
 import { read } from "../ui/calls.ts";
-import { useChecks, useIsUpgradedFor, type Permission } from "../ui/can.ts";
+import { useChecks, type Permission } from "../ui/can.ts";
 
 export type Named = Readonly<Record<"prefix" | "name", string>>;
 export type Sync = SyncDescription & Named & Readonly<Record<"destination" | "state", string>>;
@@ -34,7 +34,7 @@ export function useSyncs(
   columns: readonly { readonly definition?: unknown }[],
 ): PageSyncs {
   const filter = folder === "" ? {} : { prefix: folder };
-  const isPossible = useIsUpgradedFor("ListSyncs") && columns.some(({ definition }) => definition);
+  const isPossible = columns.some(({ definition }) => definition);
   const [mayList] = useChecks(isPossible ? [["ListSyncs", undefined, filter]] : []);
   const { data: syncs, isError } = useQuery({
     // The first name makes Watch refresh it, because a change to a secret starts a copy.

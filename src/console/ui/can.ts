@@ -8,7 +8,7 @@ import {
 } from "@tanstack/react-query";
 import { operations } from "../../contract/operations.ts";
 import type { Operation } from "../api.ts";
-import { queryClient, useCall } from "./calls.ts";
+import { queryClient } from "./calls.ts";
 import { checkAll, type PermissionCheck } from "../../contract/permissions.ts";
 import { reader } from "./reader.ts";
 
@@ -70,13 +70,6 @@ export type Permission = boolean | undefined;
 
 export function useCan(...each: Check): Permission {
   return outcomeOf(useQuery(queryOf(each)));
-}
-
-/** Whether every node of the region has the operation. A check of permissions does not tell. */
-export function useIsUpgradedFor(operation: Operation): boolean {
-  const { since = 0 } = operations[operation];
-  const members = useCall("Status", {}).data?.members;
-  return members?.every(({ featureLevel = 0 }) => featureLevel >= since) === true;
 }
 
 /** One outcome for each check. */

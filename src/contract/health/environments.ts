@@ -11,9 +11,6 @@ import { errorOf, notChecked, warningOf, type Finding, type Problem } from "./fi
 /** No page is requested after this time. Listed in docs/reference/health.md. */
 const maxDurationMs = 10_000;
 
-/** The release has no environments, or the caller may describe none. */
-const nothingToCheck = ["unknown_operation", "access_denied"];
-
 /** Never rejects. Returns no finding if the caller may describe no environment. */
 export async function checkEnvironments(
   list: (request: ListEnvironmentsRequest) => Promise<ListEnvironmentsResponse>,
@@ -33,8 +30,8 @@ export async function checkEnvironments(
       gaps.push(warningOf(`Time ran out, so the environments after ${last} were not checked.`));
     }
   } catch (error) {
-    const { code = "", message } = error as Error & { code?: string };
-    if (listed.length > 0 || !nothingToCheck.includes(code)) gaps.push(notChecked(message));
+    const { code, message } = error as Error & { code?: string };
+    if (listed.length > 0 || code !== "access_denied") gaps.push(notChecked(message));
   }
   return [...resultsOf(listed), ...gaps].map((each) => ({ check: "environments", ...each }));
 }
@@ -58,12 +55,6 @@ function resultsOf(listed: readonly EnvironmentFolder[]): Problem[] {
       : "";
     const message = `Environments that you may describe, and that resolve in this region: ${passed.length}.${limit}`;
     results.push({ status: "ok", message });
-  }
-  const { length } = listed.filter(({ check }) => check === undefined);
-  if (length > 0) {
-    results.push(
-      warningOf(`Environments not checked, because a node runs an older release: ${length}.`),
-    );
   }
   return results;
 }

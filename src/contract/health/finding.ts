@@ -62,26 +62,20 @@ export type StartCheck = "restart" | "certificates" | "unsealing";
 
 /** What only a member itself knows. The leader collects it. */
 export interface NodeReport extends NodeSettings {
-  /** Empty if the console is disabled. Absent before 0.6.0. */
-  readonly consoleUrl?: string;
-  /** What a trial of its next start found. Releases up to 0.8.0 leave it out. */
-  readonly nextStart?: Readonly<Record<StartCheck, readonly Problem[]>> | undefined;
-  /** The first problem of `nextStart.unsealing`. Releases up to 0.8.0 send and read only this. */
-  readonly unsealing?: Problem | undefined;
-  /** Whether `unsealing` covers a key program. Releases up to 0.7.0 do not run it. */
-  readonly testsKeyProgram?: true;
-  /** Releases up to 0.7.0 leave it out. */
-  readonly certificates?: readonly ChainCertificate[];
+  /** Empty if the console is disabled. */
+  readonly consoleUrl: string;
+  /** What a trial of its next start found. */
+  readonly nextStart: Readonly<Record<StartCheck, readonly Problem[]>>;
+  readonly certificates: readonly ChainCertificate[];
   /** Why `certificates` lacks the CA of `--tls-ca`, if that file is unusable. */
   readonly serverCaProblem?: string | undefined;
   /** The size of the files that other node IDs have left in its audit directory. */
   readonly foreignAuditBytes?: number | undefined;
-  /** The time of its oldest audit record, or `off`. Absent until it is known, and up to 0.7.0. */
+  /** The time of its oldest audit record, or `off`. Absent until it is known. */
   readonly auditedSince?: number | "off" | undefined;
   readonly isAuditWritable: boolean;
   readonly auditFileLostAt?: number | undefined;
-  /** Absent from the report of an older release. */
-  readonly auditShipping?: readonly ShippingStatus[];
+  readonly auditShipping: readonly ShippingStatus[];
 }
 
 /** One certificate in the chain of a node's server or peer certificate. */
@@ -122,15 +116,13 @@ export function notChecked(why: string): Problem {
 }
 
 /**
- * For evidence that is missing although nothing is wrong, as during an upgrade or just after an
- * election. `doctor` exits with 1 for a skipped check, which would fail the scripts that pass in
- * such a region today. So this is a warning, and only `--strict` fails for it.
+ * For evidence that is missing although nothing is wrong, as just after an election. `doctor` exits
+ * with 1 for a skipped check, which would fail the scripts that pass in such a region today. So
+ * this is a warning, and only `--strict` fails for it.
  */
 export function notCheckedYet(why: string): Problem {
   return { status: "warning", message: notChecked(why).message, isUnchecked: true };
 }
-
-export const olderRelease = notCheckedYet("a node runs an older release");
 
 export function isProblem({ status }: Problem): boolean {
   return status === "error" || status === "warning";

@@ -7,9 +7,6 @@ import { notChecked, warningOf, type Finding, type Problem } from "./finding.ts"
 
 type Client = Pick<OperationMethods, "listServiceTokens" | "listFolder">;
 
-/** The release has no service tokens, or the caller may list none. */
-const nothingToCheck = ["unknown_operation", "operation_unimplemented", "access_denied"];
-
 /** Never rejects. It covers the service tokens that the caller may list. */
 export async function checkIdleTokens(client: Client): Promise<Finding[]> {
   const problems: Problem[] = [];
@@ -19,7 +16,7 @@ export async function checkIdleTokens(client: Client): Promise<Finding[]> {
     }
   } catch (error) {
     const { code, message } = error as Error & { code?: string };
-    if (!nothingToCheck.includes(String(code))) problems.push(notChecked(message));
+    if (code !== "access_denied") problems.push(notChecked(message));
   }
   return problems.map((each) => ({ check: "environments", ...each }));
 }

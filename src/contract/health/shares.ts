@@ -11,9 +11,6 @@ import { quotedCommand } from "../commands/remedy.ts";
 import { pagesOf } from "../pages.ts";
 import { notChecked, warningOf, type Finding, type Problem } from "./finding.ts";
 
-/** The release has no grants, or the caller may list none. */
-const nothingToCheck = ["unknown_operation", "access_denied"];
-
 /** Never rejects. Returns no finding if the caller sees no share. */
 export async function checkShares(
   list: (request: ListGrantsRequest) => Promise<ListGrantsResponse>,
@@ -22,13 +19,10 @@ export async function checkShares(
   const gaps: Problem[] = [];
   try {
     const pages = pagesOf((nextToken) => list({ readersOf: "*", checkShares: true, nextToken }));
-    for await (const { grants } of pages) {
-      // A release without shares ignores the filter.
-      shares.push(...grants.filter(({ holder = "" }) => folderOfReaders(holder) !== undefined));
-    }
+    for await (const { grants } of pages) shares.push(...grants);
   } catch (error) {
-    const { code = "", message } = error as Error & { code?: string };
-    if (shares.length > 0 || !nothingToCheck.includes(code)) gaps.push(notChecked(message));
+    const { code, message } = error as Error & { code?: string };
+    if (shares.length > 0 || code !== "access_denied") gaps.push(notChecked(message));
   }
   const { length } = shares.filter(({ shareCheck }) => shareCheck?.isUnused === undefined);
   if (length > 0) gaps.push(notChecked(`The server did not compare ${length} of the shares.`));

@@ -12,7 +12,6 @@ import {
   mergeFindings,
   notChecked,
   notCheckedYet,
-  olderRelease,
   warningOf,
   withoutPeriod,
   type Finding,
@@ -142,7 +141,7 @@ export function regionFindings(
   const onlyOwn = own.filter((each) => each.status !== "ok" && !keys.has(keyOf(each)));
   const unknownToLeader = checksOf("leader")
     .filter((name) => known.every(({ check }) => check !== name))
-    .map((check) => ({ check, ...olderRelease }));
+    .map((check) => ({ check, ...notCheckedYet("a node runs an older release") }));
   return mergeFindings([...known, ...onlyOwn, ...ofCaller, ...unknownToLeader]);
 }
 
@@ -308,10 +307,10 @@ function expiryProblem(each: MemberSurvey, now: number): Problem | undefined {
   );
 }
 
-/** A member's own report takes precedence: a responding node of 0.1.0 knows no versions. */
+/** A member's own report takes precedence, because the responding node may not reach it. */
 function versionOf({ member, status }: MemberSurvey): string {
   const own = status?.members.find(({ nodeId }) => nodeId === member.nodeId);
-  return own?.version ?? member.version ?? "0.1.0";
+  return own?.version ?? member.version ?? "an unknown version";
 }
 
 function versionsOf(up: readonly MemberSurvey[]): string {

@@ -6,9 +6,7 @@
 //   shop/ shop/pci/     a folder without some of the folders inside it
 //   key:ID              no secret, but the use of a key for the holder's own data
 //
-// No name has a dollar sign, a space or a colon. So `startsWith` orders folders and secrets alike,
-// and a region of release 0.3.0, which takes every form for a folder, allows nothing for the last
-// three.
+// No name has a dollar sign, a space or a colon. So `startsWith` orders folders and secrets alike.
 
 export function secretPrefix(name: string): string {
   return `${name}$`;

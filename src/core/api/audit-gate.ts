@@ -43,8 +43,8 @@ import type { ExpectedRead } from "../services/secrets/expected-read.ts";
 export interface AuditGateDeps extends EventDeps {
   readonly trail: Pick<AuditTrail, "isWritable" | "record" | "recordFirst" | "miss">;
   readonly clock: Clock;
-  /** Whether the node may write this kind of compact record. By default it may not. */
-  readonly isCompact?: (kind: "compactAudit" | "compactDryRuns") => boolean;
+  /** Whether the node may write compact records. By default it may not. */
+  readonly isCompact?: boolean;
 }
 
 /** The audit record of a call in progress. End it with either `succeeded` or `failed`. */
@@ -214,7 +214,7 @@ export class AuditGate {
   findRead(request: AuditedRequest): CompactableRead | undefined {
     const { isCompact, clock } = this.#deps;
     const reads = sourcesRead(request);
-    if (!reads?.length || isCompact?.("compactAudit") !== true) return undefined;
+    if (!reads?.length || isCompact !== true) return undefined;
     return request.principal && this.#firstReads.find(request.principal, reads, clock.now());
   }
 
@@ -226,7 +226,7 @@ export class AuditGate {
     read: CompactableRead | undefined,
   ): Promise<void> {
     const reads = sourcesRead(request);
-    const isCompact = operation === "ChangeSecrets" && this.#deps.isCompact?.("compactDryRuns");
+    const isCompact = operation === "ChangeSecrets" && this.#deps.isCompact;
     const described = isCompact ? { ...request, isCompact } : request;
     const records = (reads === undefined ? respondedWith : environmentRecords)(described, response);
     const events = records.map(([each, outcome]) => requestEvent(this.#deps, each, outcome));

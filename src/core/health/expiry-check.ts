@@ -3,7 +3,6 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 import {
   notChecked,
   notCheckedYet,
-  olderRelease,
   warningOf,
   type Problem,
   type Verdict,
@@ -18,10 +17,9 @@ import type { RecentExpiries } from "./recent-expiries.ts";
 const maxNamedPerKind = 20;
 
 export async function checkExpiries(evidence: Evidence, recent: RecentExpiries): Promise<Verdict> {
-  const unreported = ofMembers(evidence.reports, ({ certificates, serverCaProblem }) => {
-    if (certificates === undefined) return olderRelease;
-    return serverCaProblem === undefined ? undefined : notCheckedYet(serverCaProblem);
-  });
+  const unreported = ofMembers(evidence.reports, ({ serverCaProblem }) =>
+    serverCaProblem === undefined ? undefined : notCheckedYet(serverCaProblem),
+  );
   const problems = await findProblems(evidence, recent);
   return [
     [...problems, ...unreported],

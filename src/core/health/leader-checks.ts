@@ -2,7 +2,6 @@
 import {
   errorOf,
   notChecked,
-  olderRelease,
   type StartCheck,
   type Verdict,
   warningOf,
@@ -30,24 +29,18 @@ export function createCoreChecks(): Checks<StartCheck | "audit" | "expiry" | "fo
 }
 
 function checkRestart({ reports }: Evidence): Verdict {
-  const problems = ofMembers(reports, ({ nextStart }) => nextStart?.restart ?? olderRelease);
+  const problems = ofMembers(reports, ({ nextStart }) => nextStart.restart);
   return [problems, "Each member's configuration and files would let it start again."];
 }
 
 /** Adds to the check of the same name that judges the certificates in use by their dates. */
 function checkCertificateFiles({ reports }: Evidence): Verdict {
-  const untried = { ...olderRelease, repeats: "restart" };
-  const problems = ofMembers(reports, ({ nextStart }) => nextStart?.certificates ?? untried);
+  const problems = ofMembers(reports, ({ nextStart }) => nextStart.certificates);
   return [problems, "The next start could use each member's certificate files."];
 }
 
-function checkUnsealing({ deps, reports }: Evidence): Verdict {
-  const needsProgram = deps.group.view.keyring()?.source?.kind === "command";
-  const problems = ofMembers(reports, ({ nextStart, unsealing, testsKeyProgram }) => {
-    if (nextStart !== undefined) return nextStart.unsealing;
-    const isUntested = needsProgram && testsKeyProgram !== true;
-    return unsealing ?? (isUntested ? olderRelease : undefined);
-  });
+function checkUnsealing({ reports }: Evidence): Verdict {
+  const problems = ofMembers(reports, ({ nextStart }) => nextStart.unsealing);
   return [problems, "No member has a key that is out of date, or a key program that fails."];
 }
 

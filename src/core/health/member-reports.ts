@@ -7,7 +7,7 @@ export function ofMembers(
   problemsOf: (report: NodeReport) => Problem | readonly Problem[] | undefined,
 ): Problem[] {
   return [...reports].flatMap(([member, report]) => {
-    const found = report ? problemsOf(report) : notChecked("it is down, or runs an older release");
+    const found = report ? problemsOf(report) : notChecked("it did not respond");
     return [found ?? []]
       .flat()
       .map((each) => ({ ...each, member, message: `${member}: ${each.message}` }));

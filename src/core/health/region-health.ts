@@ -88,9 +88,8 @@ export class RegionHealth {
   /** Serves the leader's query for this node's report. Undefined for any other request. */
   serve({ operation, body }: ReceivedRequest): Promise<ForwardedResponse> | undefined {
     if (operation !== "NodeReport") return undefined;
-    const query = JSON.parse(Buffer.from(body).toString()) as { freshness?: Freshness };
-    // A leader that runs 0.7.0 names no freshness.
-    return this.#deps.report(query.freshness ?? "daily").then(responseOf);
+    const query = JSON.parse(Buffer.from(body).toString()) as { freshness: Freshness };
+    return this.#deps.report(query.freshness).then(responseOf);
   }
 
   /** A follower that knows a leader returns no samples, so that each finding raises one alert. */

@@ -2,7 +2,6 @@
 import type { ActionEvent } from "../../generated/record-types.ts";
 import { actionQueue } from "../machine/action-events.ts";
 import type { Command } from "../machine/command.ts";
-import { supports } from "../machine/feature-level.ts";
 import { codecOf } from "../storage/codecs/record-table.ts";
 import { webhookNames } from "./webhook-names.ts";
 import type { ProposingCall } from "./operation-call.ts";
@@ -12,19 +11,13 @@ export const actionEventCodec = codecOf(actionQueue, "ActionEvent");
 
 export type Action = Omit<ActionEvent, "at" | "by" | "requestId">;
 
-/**
- * An older member would not store the events, so during an upgrade the command goes without them.
- * It also does in a region without webhooks, because a new webhook gets no earlier event.
- */
+/** Adds none in a region without webhooks, because a new webhook gets no earlier event. */
 export function withActionEvents<C extends Command>(
   { deps: { group }, caller }: ProposingCall,
   command: C,
   actions: readonly Action[],
 ): C {
-  if (actions.length === 0) return command;
-  if (!supports(group.view, "actionEvents") || webhookNames(group.view).length === 0) {
-    return command;
-  }
+  if (actions.length === 0 || webhookNames(group.view).length === 0) return command;
   const { principal, requestId } = caller;
   const stamp = { at: group.stateTime(), by: displayName(principal), requestId };
   const added = actions.map((action) => actionEventCodec.encode({ ...stamp, ...action }));

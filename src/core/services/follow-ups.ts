@@ -1,7 +1,6 @@
 // What a disaster has left to do. Each is a finding of `doctor` until the product sees that it is
 // done, or an operator dismisses it.
 import type { FollowUp } from "../../generated/record-types.ts";
-import { supports } from "../machine/feature-level.ts";
 import type { StateView } from "../machine/state-view.ts";
 import { currentLabel, type SecretRecord } from "../secrets/secret.ts";
 import { readRecord } from "../storage/codecs/record-table.ts";
@@ -43,7 +42,6 @@ export function requestLoginChecks(records: PlannedRecords, repairAt: number): v
 
 /** For orphans of a rotated secret, whose password may be the one that its target has. */
 export async function tryLogins(call: ProposingCall): Promise<void> {
-  if (!supports(call.deps.group.view, "followUps")) return;
   await changeRecords(call, (records) => {
     if (!records.get(table, loginsId)) requestLoginChecks(records, call.deps.clock.now());
   });

@@ -41,7 +41,7 @@ export function principalIn(bytes: Uint8Array): Principal | undefined {
   return { arn, account, kind, userId, credential, session, ...optional };
 }
 
-/** The request's source IP and user agent. A node of an earlier release sends neither. */
+/** The request's source IP and user agent. */
 export function decodeOrigin(bytes: Uint8Array): Origin {
   const fields = (parsed(bytes) ?? {}) as Readonly<Record<string, unknown>>;
   const textAt = (name: string): string | undefined =>

@@ -1,12 +1,7 @@
 // How far the collector and the archive are behind: the health check, and the metrics.
 import type { Checks } from "../../core/services/extensions.ts";
 import { ofMembers } from "../../core/health/member-reports.ts";
-import {
-  type ShippingStatus,
-  type Problem,
-  olderRelease,
-  warningOf,
-} from "../../contract/health/finding.ts";
+import { type ShippingStatus, type Problem, warningOf } from "../../contract/health/finding.ts";
 import { spannedSites } from "../../contract/health/sites.ts";
 import type { Metric } from "../../core/observability/node-metrics.ts";
 import { gauge } from "../../core/observability/metric-kinds.ts";
@@ -14,7 +9,6 @@ import { gauge } from "../../core/observability/metric-kinds.ts";
 export const shippingChecks: Checks<"audit-shipping"> = async ({ deps, reports }) => {
   const spansSites = spannedSites(deps.membership.members().members).length > 0;
   const lags = ofMembers(reports, ({ auditShipping }) => {
-    if (auditShipping === undefined) return olderRelease;
     if (auditShipping.length === 0 && spansSites) return unshipped;
     // A loss cannot be repaired, so it must not hide behind the lag that caused it.
     return [...auditShipping.map(shippingLoss), ...auditShipping.map(shippingLag)].find(Boolean);

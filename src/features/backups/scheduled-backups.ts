@@ -42,7 +42,6 @@ import { messageOf } from "../../base/errors.ts";
 import { backupTables } from "./tables.ts";
 import type { BackupSettings } from "./settings.ts";
 import { putFollowUp } from "../../core/services/follow-ups.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { withoutPeriod } from "../../contract/health/finding.ts";
 import { scheduleId, scheduleOf } from "./backup-status.ts";
 
@@ -215,7 +214,6 @@ export class ScheduledBackups {
 
   /** Without a follow-up, a disk that damages every backup would always look healthy. */
   async #noteDamage(address: string, reason: string): Promise<void> {
-    if (!supports(this.#deps.services.group.view, "followUps")) return;
     await changeRecords(jobCall(this.#deps), (records) => {
       putFollowUp(records, "damaged-backup", {
         message: `The backup ${address} was damaged after it was verified: ${withoutPeriod(reason)}.`,

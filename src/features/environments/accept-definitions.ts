@@ -10,15 +10,10 @@
 // read by a deployment tool with wide permissions. Without the rule, a developer could make
 // `shop/dev/` include `shop/prod/`, and that tool would deliver production's secrets to them.
 import { unmintedArn } from "../../base/arn.ts";
-import {
-  definedFolder,
-  featureNeededToParse,
-  type Definition,
-} from "../../contract/environment-definition.ts";
+import { definedFolder, type Definition } from "../../contract/environment-definition.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
 import type { Step, ChangeSecrets, SecretCommand } from "../../core/machine/change-secrets.ts";
-import { requireSupport } from "../../core/machine/feature-level.ts";
 import {
   definesEnvironment,
   hasDefinitionTag,
@@ -59,12 +54,10 @@ export const planAcceptance: Environments["acceptanceOf"] = async (
     return undefined;
   }
   const { view } = call.deps.group;
-  requireSupport(view, "environments");
   // A step that repeats the ID of a stored version is a retry and stores nothing. In that case the
   // stored value must be checked, not the value in the step.
   const newValue = before?.versions.has(versionId) ? undefined : plannedValue(steps, versionId);
   const definition = readDefinition(call, after, newValue);
-  requireSupport(view, featureNeededToParse([folder, ...definition.include]));
   const previous = before && definesEnvironment(before) ? readDefinition(call, before) : undefined;
   const namesake = view.secret(folder);
   if (previous === undefined && namesake !== undefined && !isHiddenTombstone(namesake)) {

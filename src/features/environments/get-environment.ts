@@ -5,7 +5,6 @@
 // them reveals that a definition exists only to a caller who may see it, or may list all secrets.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { returnsValues } from "../../contract/operations.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import type { Handler } from "../../core/services/operation-call.ts";
 import {
   isMet,
@@ -60,7 +59,8 @@ export const getEnvironment: Handler<"GetEnvironment"> = async (call, request) =
     run: async (tracked, snapshot) => {
       const views = new Views(tracked, snapshot);
       const response = await views[view](request);
-      return { ...response, isUpgraded: supports(call.deps.group.view, "environments") };
+      // Clients of 0.9.0 test this field.
+      return { ...response, isUpgraded: true };
     },
     // Do not cache listings or partial results. They name authors and the access that the caller
     // may request, which the cache key does not cover.

@@ -4,7 +4,6 @@ import type { Environments } from "../../core/services/extensions.ts";
 import { checkBatch } from "./check-batch.ts";
 import { computeEffect } from "./effect.ts";
 import { findUnsharedSources } from "./needs.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { guardDryRun } from "./write-guard.ts";
 
 export const reviewBatch: Environments["reviewBatch"] = async (call, request, planned) => {
@@ -16,11 +15,9 @@ export const reviewBatch: Environments["reviewBatch"] = async (call, request, pl
   if (dryRun !== true) return { ...checked };
   // A dry run fails as the batch would, unless it requests a report from which the client decides.
   if (!withEffect && !sourcesOf) await guardDryRun(call, planned);
-  // The node that forwarded the call must audit the effect's reads, which an older node cannot do.
-  const hasEffect = withEffect && supports(call.deps.group.view, "effects");
   return {
     ...checked,
-    ...(hasEffect && { effect: await computeEffect(call, planned, { lists }) }),
+    ...(withEffect && { effect: await computeEffect(call, planned, { lists }) }),
     ...(sourcesOf && { sources: await findUnsharedSources(call, planned, sourcesOf) }),
   };
 };

@@ -29,10 +29,7 @@ export const setEnvironmentProtection: Handler<"SetEnvironmentProtection"> = (ca
     if (secret?.definition === undefined) throw refuseCall("secret_not_found", {});
     if (isReplica(secret)) throw refuseCall("replica_read_only", {});
     if ((secret.definition.isProtected === true) === isProtected) return {};
-    if (isProtected) {
-      await requireDeclaredReferences(call, folder);
-      await call.deps.extensions.otherRegions?.requireSupport(call, "protectedEnvironments");
-    }
+    if (isProtected) await requireDeclaredReferences(call, folder);
     if (dryRun === true) return {};
     const { name, arn } = secret;
     const definition = { ...secret.definition, isProtected };

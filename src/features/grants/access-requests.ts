@@ -6,7 +6,6 @@ import { optionalTime } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { AccessRequest, AccessRequestStep, Grant } from "../../generated/record-types.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
 import { contentsOf, readPage } from "../../core/services/all-records.ts";
@@ -211,8 +210,7 @@ function requireAtMost(seconds: number, max: number): void {
 /** The folders that the grant leaves out. Throws `access_request_too_wide`. */
 async function exceptionsFor(call: OperationCall, prefix: string): Promise<readonly string[]> {
   const inner = await innerFolders(call, prefix);
-  const max = supports(call.deps.group.view, "narrowGrants") ? maxExceptions : 0;
-  if (inner.length <= max) return inner;
+  if (inner.length <= maxExceptions) return inner;
   throw refuseCall("access_request_too_wide", { prefix: prefixText(prefix) });
 }
 

@@ -5,7 +5,6 @@ import { hex } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { ApprovalRule, GrantHolder } from "../../generated/record-types.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { recordsIn } from "../../core/storage/codecs/record-table.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
 import { unmatchedHolders } from "../../core/services/access/unmatched-names.ts";
@@ -48,8 +47,7 @@ export const putApprovalRule: Handler<"PutApprovalRule"> = async (call, request)
   const prefix = parsePrefix(request.prefix);
   const isFull = (await allOf(call.deps.group.view, table)).length >= maxFolders;
   const pending = await pendingNear(call, prefix);
-  const isSigned = supports(call.deps.group.view, "narrowGrants");
-  const setBy = isSigned ? displayName(call.caller.principal) : undefined;
+  const setBy = displayName(call.caller.principal);
   const rule = await changeShared(call, (records, { entropy }) => {
     const before = records.get(table, rulesId(prefix));
     if (isFull && before === undefined) {

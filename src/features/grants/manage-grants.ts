@@ -40,10 +40,7 @@ import {
 } from "./shares.ts";
 import { storedHolderOf } from "../../core/services/authorization/shares.ts";
 import { requireDecidesHere } from "../../core/services/regions/identity-home.ts";
-import {
-  noteOwnersInUse,
-  requireOwnersSupported,
-} from "../../core/services/access/owners-in-use.ts";
+import { noteOwnersInUse } from "../../core/services/access/owners-in-use.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
 import { manageGrantOf } from "../../core/services/access/held-grants.ts";
@@ -55,9 +52,8 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const { prefix } = await targetOf(call, request);
   const readersOf = parseReadersFolder(request.holder);
   const share = readersOf === undefined ? undefined : { readersOf, prefix, level };
-  if (share !== undefined) await requireShareable(call, share);
+  if (share !== undefined) requireShareable(share);
   else if (dryRun === true) throw invalid("dryRun", "be set only for a share");
-  if (level === "own") await requireOwnersSupported(call);
   const warningsOfShare = share ? await shareWarnings(call, share) : [];
   if (dryRun === true) {
     // A dry run must fail where the real call would: in a region that cannot change identities.

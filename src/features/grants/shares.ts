@@ -9,7 +9,6 @@ import { folderOfReaders, shareHolder } from "../../base/share-holders.ts";
 import type { GrantTerms } from "../../core/access/grant-policy.ts";
 import { folderPrefix } from "../../base/folder-prefix.ts";
 import { contains, overlaps, prefixText, sourcePrefix } from "../../core/access/grant-scope.ts";
-import { requireSupport } from "../../core/machine/feature-level.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { rulesFor } from "../../core/services/authorization/grant-holders.ts";
 import { type Share, isShare, shareIdPrefix } from "../../core/services/authorization/shares.ts";
@@ -52,19 +51,14 @@ export function grantHolderName(call: Pick<OperationCall, "deps">, text: string)
   return folder === undefined ? holderName(call, text) : shareHolder(folder);
 }
 
-/**
- * Checks that the share is valid, and that this region and the regions with the same identities
- * support shares. Throws `validation_failed`, `upgrade_under_way`, and the errors of
- * `OtherRegions.requireSupport`.
- */
-export async function requireShareable(
-  call: OperationCall,
-  { level, prefix, readersOf }: ShareScope & Pick<Share, "level">,
-): Promise<void> {
+/** Throws `validation_failed` unless the share is valid. */
+export function requireShareable({
+  level,
+  prefix,
+  readersOf,
+}: ShareScope & Pick<Share, "level">): void {
   if (level !== "list" && level !== "read") throw invalid("level", "be list or read for a share");
   if (prefix.startsWith(readersOf)) throw invalid("prefix", "be outside the folder of its readers");
-  requireSupport(call.deps.group.view, "shares");
-  await call.deps.extensions.otherRegions?.requireSupport(call, "shares");
 }
 
 /** Lists the folders and secrets that a grant opens through shares, as a user writes them. */

@@ -1,7 +1,6 @@
 // Whether a name without a final slash means a folder or one secret.
 import { exactNameIn, secretNameIn } from "../../base/arn.ts";
 import { prefixText, secretPrefix, withExceptions } from "../../core/access/grant-scope.ts";
-import { requireSupport, supports } from "../../core/machine/feature-level.ts";
 import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { holdersNamed, rulesId } from "../../core/services/authorization/grant-holders.ts";
@@ -50,14 +49,9 @@ async function resolve(call: CallerInState, text: string): Promise<Target> {
   const { view } = deps.group;
   const name = nameIn(call, text);
   const folder = parsePrefix(name);
-  if (name !== text) {
-    requireSupport(view, "narrowGrants");
-    return { prefix: secretPrefix(name) };
-  }
+  if (name !== text) return { prefix: secretPrefix(name) };
   const hasRules = deps.access.known.records.get(recordTables.approvalRules, rulesId(folder));
-  if (folder !== `${name}/` || hasRules || !supports(view, "narrowGrants")) {
-    return { prefix: folder };
-  }
+  if (folder !== `${name}/` || hasRules) return { prefix: folder };
   const range = {
     index: "name",
     prefix: folder,

@@ -85,8 +85,7 @@ export const compareVersions: Handler<"CompareVersions"> = async (call, request)
     const seen = { versionId, seenDate };
     const state = compareSeenVersion(call, secret, seen);
     versions.push({
-      // Earlier clients treat a state that they do not recognize as safe, so "unverified" is sent
-      // as "unknown" with a flag.
+      // The API has no state "unverified", so it is sent as "unknown" with a flag.
       ...(state === "unverified" ? { state: "unknown", isUnverified: true } : { state }),
       ...summarizeSecret(call.deps, secret),
       ...evidence,

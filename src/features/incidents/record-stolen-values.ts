@@ -3,7 +3,6 @@
 // was restored by an earlier release, which recorded fewer parts of each value.
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { RecordWrite } from "../../core/machine/change-records.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { keyIdOf } from "../../core/secrets/data-keys.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
@@ -55,7 +54,6 @@ export function startRecordingStolenValues(deps: ServiceJobDeps): BackgroundJob 
     async round() {
       const id = pendingRecordId(group.view);
       if (id === undefined) return Infinity;
-      if (!supports(group.view, "followUps")) return maxIntervalMs;
       const { at = 0, region } = keyReplacement(group.view) ?? {};
       const secrets =
         left?.id === id

@@ -5,7 +5,6 @@ import { Plaintext } from "../../base/plaintext.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { leaseVersionId, type LeaseVersion } from "../../contract/leases.ts";
 import type { Lease, LeaseRevocation, LeaseStatus } from "../../generated/record-types.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { defaultSecretLimits } from "../../core/secrets/limits.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
 import type { NewVersion, SecretRecord, SecretTarget } from "../../core/secrets/secret.ts";
@@ -112,10 +111,6 @@ export class LeaseStore {
     return contentsOf(this.deps.services.group.view, leases, prefix);
   }
 
-  get tracksAccess(): boolean {
-    return supports(this.deps.services.group.view, "leaseAccess");
-  }
-
   /** Those that the database has not confirmed. */
   async *revocations(): AsyncIterable<Revocation> {
     for await (const each of this.#allRevocations()) if (each[0].isDropped !== true) yield each;
@@ -192,7 +187,6 @@ export class LeaseStore {
 
   /** The revoked users that would still work, those with the latest expiry last. */
   async #revokedAt(now: number): Promise<readonly string[] | undefined> {
-    if (!this.tracksAccess) return undefined;
     const names = new Set(this.definition.revoked);
     for await (const [, username] of this.#allRevocations()) names.add(username);
     const live = [...names].filter((username) => expiryIn(username) > now);

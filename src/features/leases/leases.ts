@@ -4,7 +4,6 @@ import { RefusedError } from "../../contract/errors/errors.ts";
 import { leaseService, parseLeaseVersion } from "../../contract/leases.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import type { Lease } from "../../generated/record-types.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import type { IndexedName } from "../../core/machine/state-view.ts";
 import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
 import type { SecretRecord, SecretTarget } from "../../core/secrets/secret.ts";
@@ -126,9 +125,7 @@ export class Leases {
   ): Promise<object> {
     const { group, clock } = call.deps;
     await group.readBarrier(call.caller);
-    if (isOnHold(group.view) || !supports(group.view, "leases")) {
-      throw leaseUnavailable("the region is on hold after a recovery, or is being upgraded");
-    }
+    if (isOnHold(group.view)) throw leaseUnavailable("the region is on hold after a recovery");
     const { store, issuer, revoker } = this.of(findOwnSecret(call, name));
     const period = parseLeaseVersion(versionId);
     const { definition } = store;
@@ -319,7 +316,6 @@ export class Leases {
     } as const;
     const found = new Map<string, SecretRecord>();
     let after: IndexedName | undefined;
-    if (!supports(view, "leases")) return [];
     do {
       const page = await view.indexed({ ...range, after });
       for (const secret of page.flatMap(({ name }) => view.secret(name) ?? [])) {

@@ -4,7 +4,6 @@ import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { parseLeaseVersion } from "../../contract/leases.ts";
 import type { ResponseOf, RequestOf } from "../../contract/operations.ts";
 import type { Lease } from "../../generated/record-types.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
 import { chooseVersion, type VersionChoice } from "../../core/secrets/queries/get-secret-value.ts";
@@ -38,10 +37,9 @@ export async function readLease(
   // A disabled key stops reads, as for any secret.
   openingMaterial(call, version.keyRef);
   const holder = holderOf(caller.principal);
-  const isTracked = (): boolean => supports(deps.group.view, "leaseAccess");
   const end = accessEnd(deps, caller, secret, period.expiresAt);
   // No expiry ever moves, so a holder whose access is extended gets another login.
-  const expiresAt = end !== undefined && isTracked() ? end : period.expiresAt;
+  const expiresAt = end ?? period.expiresAt;
   const id = leaseRecordId({ hash: period.hash, expiresAt }, holder);
   const stored = (): Uint8Array | undefined => {
     const lease = readRecord(deps.group.view, leaseTables.lease, id);
@@ -49,7 +47,7 @@ export async function readLease(
   };
   let sealed = stored();
   if (sealed === undefined) {
-    const wanted: WantedLogin = { ...holder, ...(isTracked() && accessOf(call, secret, end)) };
+    const wanted: WantedLogin = { ...holder, ...accessOf(call, secret, end) };
     await issue(caller, { name, versionId, holder: JSON.stringify(wanted) });
     await deps.group.readBarrier(caller);
     sealed = stored();

@@ -75,7 +75,7 @@ export async function reviewHolders(store: LeaseStore): Promise<Review> {
     nextAt = Math.min(nextAt, ...grantEnds);
     return false;
   });
-  if (changed.size > 0 && store.tracksAccess) await noteGrants(store, changed);
+  if (changed.size > 0) await noteGrants(store, changed);
   return { withoutAccess: [...withoutAccess], nextAt };
 }
 

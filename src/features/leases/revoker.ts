@@ -116,7 +116,7 @@ export class Revoker {
   /** Follows a sweep. It is no part of a pass, so that no revocation waits for it. */
   async inspect(): Promise<void> {
     const store = this.#store;
-    if (this.#sweepProblem !== undefined || !store.tracksAccess) return;
+    if (this.#sweepProblem !== undefined) return;
     const isServing = store.secret.deletion === undefined && !isReplica(store.secret);
     const failed = (error: unknown) => ({
       warnings: [`The role and the logins could not be checked: ${problemOf(error)}`],
@@ -201,7 +201,7 @@ export class Revoker {
       problem,
       isStuck,
       clearedFor: isReplica(secret) ? undefined : cleared?.requestedAt,
-      withoutAccess: this.#store.tracksAccess ? this.#withoutAccess : [],
+      withoutAccess: this.#withoutAccess,
     });
   }
 
@@ -333,8 +333,7 @@ export class Revoker {
         const [error, attempts] = [errors[username]?.slice(0, 1_000), before.attempts + 1];
         const nextAttemptAt = services.clock.now() + Math.min(maxBackoffMs, 1_000 * 2 ** attempts);
         const outcome = error === undefined ? { isDropped: true } : { attempts, nextAttemptAt };
-        if (error === undefined && !store.tracksAccess) records.remove(revocations, username);
-        else records.put(revocations, username, { ...before, ...outcome, error });
+        records.put(revocations, username, { ...before, ...outcome, error });
       }
     });
     for (const [holder, leaseId] of batch.filter(([, name]) => errors[name] === undefined)) {

@@ -1,7 +1,6 @@
 // Addresses that may give rights to the wrong person.
-import { olderRelease, warningOf, type Problem } from "../../contract/health/finding.ts";
+import { warningOf, type Problem } from "../../contract/health/finding.ts";
 import type { BoundIdentity } from "../../generated/record-types.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { signOnClients } from "../../core/services/access/sign-on-clients.ts";
 import { allOf, contentsOf } from "../../core/services/all-records.ts";
 import { addressEntry, ownerOf } from "../../core/services/authorization/persons.ts";
@@ -12,7 +11,6 @@ import { predecessorOf } from "./manage-people.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 async function addressProblems(deps: ServiceDeps): Promise<Problem[]> {
-  if (!supports(deps.group.view, "people")) return [olderRelease];
   return [
     ...(await trustedByDefault(deps)),
     ...(await disputed(deps)),

@@ -6,7 +6,6 @@ import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
 import { grants } from "../grants/feature.ts";
 import { peopleRequirements } from "./requirements.ts";
 import { startReport } from "../../core/services/jobs/node-jobs.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { addressChecks } from "./address-check.ts";
 
 export const peopleHandlers = {
@@ -20,12 +19,9 @@ export const people = defineFeature({
   needs: [grants],
   requirements: peopleRequirements,
   start(node: NodeParts) {
-    const {
-      group,
-      access: { sightings },
-    } = node.services;
+    const { sightings } = node.services.access;
     const report = startReport(node, "sign-ins", "NotePeople", {
-      batch: () => (supports(group.view, "people") ? sightings.batch() : undefined),
+      batch: () => sightings.batch(),
       settle: sightings.settle.bind(sightings),
     });
     return { handlers: peopleHandlers, checks: addressChecks, close: () => report.close() };

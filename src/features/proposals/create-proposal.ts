@@ -19,7 +19,6 @@ import { checkEnvironments, planAsProposer, effectOfProposal } from "./planning.
 import { closeIfStale, environmentPin, idAt, proposalLimits } from "./records.ts";
 import { stepOf } from "./requirements.ts";
 import { proposalTables as tables } from "./tables.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
 
 /** Undefined for a dry run. */
@@ -86,7 +85,7 @@ function newProposal(
   { folder, reason = "", changes = [] }: RequestOf<"CreateProposal">,
 ): StoredProposal {
   const { entropy, access, group } = call.deps;
-  const home = supports(group.view, "proposalEnvironment") && environmentAround(call, folder);
+  const home = environmentAround(call, folder);
   const [proposed, principal] = [stepOf(call), storedPrincipal(call.caller.principal)];
   return {
     id: `${idAt(proposed.at)}-${hex(entropy.bytes(4))}`,

@@ -36,7 +36,6 @@ import type { Change, PlannedChange } from "../../core/services/secrets/batch-st
 import type { StoredProposal } from "../../generated/record-types.ts";
 import { environmentAround, invalidChange, requireProposable, type Batch } from "./batch.ts";
 import { toPropose, writeGrant } from "./requirements.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 
 type Plan = readonly PlannedChange[];
 /** Whether a check may depend on values that the caller may not read. */
@@ -180,7 +179,7 @@ export async function effectOfProposal(
   options: Omit<EffectOptions, "lists">,
 ): Promise<Effect | undefined> {
   const proposer = options.author === "proposer" ? proposerOf(call, proposal) : call;
-  if (proposer === undefined || !supports(call.deps.group.view, "effects")) return undefined;
+  if (proposer === undefined) return undefined;
   const planned = await planAsProposer(silently(proposer), proposal, batch);
   return computeEffect(call, secretsOf(planned), {
     ...options,

@@ -9,7 +9,6 @@
 // they were stored. The caller needs the permissions to store them, and to rotate the login.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { isHiddenTombstone } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { enforce, required } from "../../core/services/requirements.ts";
@@ -90,20 +89,16 @@ export function checkHandlers(
         accept: setup?.planned && (setup.planned.accept ?? []),
       });
       if (setup === undefined) onChecked?.({ login, findings, hasAskedTarget });
-      const canAccept = supports(call.deps.group.view, "objections");
       return {
         ...summarize(findings),
         ...(setup && { isForSetup: true }),
-        ...(setup?.planned && { canAccept, acceptedKeys }),
+        ...(setup?.planned && { canAccept: true, acceptedKeys }),
       };
     },
   };
 }
 
-/**
- * A client sends `copiesOnly` together with `setup` or `objectionsOnly`, so that an older server,
- * which ignores those fields, does not contact the database.
- */
+/** `setup` and `objectionsOnly` take precedence, because 0.9.0 sends `copiesOnly` with either. */
 function needsTarget(subject: Subject, { setup, objectionsOnly, copiesOnly }: Request): boolean {
   if (setup !== undefined) return true;
   if (objectionsOnly === true) return subject.waitsForAll && mayObjectAtTarget(subject);

@@ -31,7 +31,6 @@ import { afterFailure, isLate, nextAttempt, stepFailure } from "./run-outcome.ts
 import { waitForCopies } from "./strict-arrival.ts";
 import { isAccountProven, putFollowUp } from "../../core/services/follow-ups.ts";
 import { jobCall } from "../../core/services/background-job.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { waitsForAllObjections } from "./subject.ts";
@@ -231,7 +230,6 @@ async function noteWarning(
   warning: string | undefined,
 ): Promise<void> {
   const [{ view }, { followUp }, id] = [host.services.group, recordTables, `address:${name}`];
-  if (!supports(view, "followUps")) return;
   if (warning === undefined && !view.record({ table: followUp.name, id })) return;
   await changeRecords(ownCall(host), (records) => {
     const message = `The rotation of ${name} may have locked programs out. ${warning}`;
@@ -272,14 +270,14 @@ async function noteFailure(
   const isForeseen = error instanceof RotationError || error instanceof RefusedError;
   if (!isForeseen) host.onInternalError(error);
   const failure = stepFailure(error);
-  const { entropy, group } = host.services;
+  const { entropy } = host.services;
   const [newVersionId, random] = [entropy.uuid(), entropy.below(1_000) / 1_000];
   try {
     await changeRotation(ownCall(host), target, (secret, now) => {
       const { rotation, run } = requireUnderWay(secret, attempt);
       const planned = afterFailure(rotation, run, { ...failure, now, newVersionId, draw: random });
       const after = planned.rotation.run;
-      if (after?.state !== "failed" || !supports(group.view, "objections")) return planned;
+      if (after?.state !== "failed") return planned;
       const flagged = { ...after, isTakenBack: failure.failure === "taken_back" };
       return { ...planned, rotation: { ...planned.rotation, run: flagged } };
     });

@@ -6,7 +6,6 @@ import {
 } from "../../core/access/principal.ts";
 import { RefusedError, refuseCall, type ErrorDetailsByCode } from "../../contract/errors/errors.ts";
 import type { BoundIdentity, Person, PersonSignIn } from "../../generated/record-types.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { sessionRoleOf } from "../../core/services/access/manage-sessions.ts";
 import { sessionPrincipal } from "../../core/services/access/session-credentials.ts";
 import { isDefaultBinding } from "../../core/services/access/sign-on-clients.ts";
@@ -135,10 +134,8 @@ function sessionIn(
 /** People sign in without a leader too. The node then reports them when it can. */
 async function record(deps: AdmissionDeps, sighting: Person): Promise<boolean> {
   try {
-    if (supports(deps.group.view, "people")) {
-      await deps.record({ people: [JSON.stringify(sighting)] });
-      return true;
-    }
+    await deps.record({ people: [JSON.stringify(sighting)] });
+    return true;
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
   }

@@ -71,8 +71,6 @@ export const allowSyncDestination: Handler<"AllowSyncDestination"> = async (call
       problem: "The CAs must be certificates in PEM, without a key.",
     });
   }
-  // From now on, no region without syncs can get these identities.
-  await call.deps.extensions.otherRegions?.requireSupport(call, "syncs");
   return changeShared(call, (records) => {
     const before = listEntries(records);
     const kept = caCertificates ?? before.find((each) => isSame(each, entry))?.caCertificates;

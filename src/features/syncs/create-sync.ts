@@ -7,7 +7,6 @@ import type { RequestOf } from "../../contract/operations.ts";
 import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
 import { toReceiver } from "../../core/services/access/credential-receivers.ts";
-import { requireOwnersSupported } from "../../core/services/access/owners-in-use.ts";
 import { listSyncs, toSyncKey } from "../../core/services/access/sync-records.ts";
 import { entityId } from "../../core/services/entity-names.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
@@ -42,7 +41,6 @@ export function createSync(scheduler: SyncScheduler): Handler<"CreateSync"> {
     const planned = await planner.plan(draft, request);
     if (request.dryRun === true) return { plan: planned.plan };
     requireAcceptable(planned, request.planId);
-    await requireOwnersSupported(call);
     scheduler.noteCreation(draft);
     const { folder, name } = draft;
     const sync = await changeShared(call, (records, setting) => {

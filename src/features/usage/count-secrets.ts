@@ -2,7 +2,6 @@
 // month keeps its last one.
 import { setTimeout as pause } from "node:timers/promises";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { creatorIn } from "../../core/machine/history.ts";
 import { historyTable } from "../../core/machine/history-records.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
@@ -69,7 +68,7 @@ export function startCensus(deps: ServiceJobDeps): BackgroundJob {
   const startedMs = clock.monotonicMs();
   const isDue = (): boolean => {
     const last = readRecord(group.view, usageTables.usageSecrets, monthOf(clock.now()));
-    return supports(group.view, "usage") && clock.now() - (last?.updatedAt ?? 0) >= intervalMs;
+    return clock.now() - (last?.updatedAt ?? 0) >= intervalMs;
   };
   const job: BackgroundJob = new BackgroundJob(deps, {
     name: "census",

@@ -7,7 +7,6 @@ import { search } from "../search/feature.ts";
 import { usageTables } from "./tables.ts";
 import { loadPendingUsage, savePendingUsage } from "./pending-usage.ts";
 import { startReport } from "../../core/services/jobs/node-jobs.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { startCensus } from "./count-secrets.ts";
 
 export const usageHandlers = {
@@ -29,13 +28,10 @@ export const usage = defineFeature({
   requirements,
   tables: usageTables,
   start(node: NodeParts<{ readonly dataDir: string }>) {
-    const { group, callCounts } = node.services;
+    const { callCounts } = node.services;
     loadPendingUsage(node, callCounts);
     const report = startReport(node, "usage", "NoteUsage", {
-      batch: () => {
-        const batch = callCounts.batch();
-        return batch && supports(group.view, "usage") ? batch : undefined;
-      },
+      batch: () => callCounts.batch(),
       settle: callCounts.settle.bind(callCounts),
     });
     const census = startCensus(node);

@@ -33,13 +33,13 @@ export function announceExpiry(entry: Expiry, now: number): Condition {
 }
 
 /**
- * A member cannot report its certificates once its peer certificate has expired, or while it runs
- * 0.7.0. For such a member, this lists the expiries that it has stored while it could.
+ * A member cannot report its certificates once its peer certificate has expired. For such a
+ * member, this lists the expiries that it has stored while it could.
  */
 export function findStoredExpiries({ view, reports }: ExpiryScan): readonly Expiry[] {
   const found: Expiry[] = [];
   for (const nodeId of members(view.configuration())) {
-    if (reports.get(nodeId)?.certificates !== undefined) continue;
+    if (reports.get(nodeId) !== undefined) continue;
     const stored = readRecord(view, webhookTables.expiringCertificates, nodeId);
     for (const certificate of ["server", "peer"] as const) {
       const expiresAt = stored?.[certificate];

@@ -4,7 +4,6 @@ import type { RequestOf, ResponseOf, OperationOf } from "../../contract/operatio
 import { epochMs, optionalTime } from "../../base/ids.ts";
 import { generateSigningKey, isSigningKey } from "../../core/crypto/webhook-signature.ts";
 import type { Webhook, WebhookProgress } from "../../generated/record-types.ts";
-import { requireSupport } from "../../core/machine/feature-level.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { Handler, OperationCall, HandlersFor } from "../../core/services/operation-call.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
@@ -62,8 +61,6 @@ const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
   const name = toNewName(call, request);
   const problem = problemOf({ ...request, name }, deps);
   if (problem !== undefined) throw refuseCall("webhook_invalid", { problem });
-  // An older leader would send nothing, and would apply a checkpoint differently.
-  requireSupport(deps.group.view, applicationOf(name) === undefined ? "webhook" : "owners");
   const id = deps.entropy.uuid();
   const signingKey = request.signingKey ?? generateSigningKey(deps.entropy);
   const webhook: Webhook = {

@@ -9,7 +9,6 @@ import { writeDurableFile } from "../../base/whole-file.ts";
 import { members } from "../../core/raft/configuration.ts";
 import { ownAddresses } from "../../features/replication/api.ts";
 import { invite } from "../../core/services/cluster/change-members.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import { putFollowUp } from "../../core/services/follow-ups.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
@@ -107,7 +106,7 @@ async function keepMissingSettings(
   if (!existsSync(file)) return;
   const followUp = { message: readFileSync(file, "utf8"), remedy: "Restart each node with them." };
   await changeRecords(call, (records) => {
-    if (supports(call.deps.group.view, "followUps")) putFollowUp(records, "settings", followUp);
+    putFollowUp(records, "settings", followUp);
   });
   rmSync(file);
 }

@@ -57,7 +57,7 @@ describe("the audit of a repeated read of an environment", () => {
   beforeEach(() => {
     [clock, trail, counted] = [new SetClock(), new RecordedTrail(), 0];
     const entropy = numberedEntropy("audit");
-    audit = new AuditGate({ ...home, clock, entropy, trail, isCompact: () => true });
+    audit = new AuditGate({ ...home, clock, entropy, trail, isCompact: true });
   });
 
   it("is one record of at most 10 kB, and one call for the rate limit", async () => {

@@ -27,7 +27,7 @@ describe("a compact audit record", () => {
     const shop = await openShop();
     const { clock, entropy, identity } = shop.parts;
     const trail = new RecordedTrail();
-    const audit = new AuditGate({ ...identity, clock, entropy, trail, isCompact: () => true });
+    const audit = new AuditGate({ ...identity, clock, entropy, trail, isCompact: true });
     const call = pipelineCalls({ audit, call: shop.dispatcher.call.bind(shop.dispatcher) });
     await call("GetSecretValue", callerOf(shop.clock), { secretId: "dev/" });
     await call("GetSecretValue", callerOf(shop.clock), { secretId: "dev/" });
@@ -122,7 +122,7 @@ describe("the records of a dry run of 101 secrets", () => {
         clock,
         entropy,
         trail,
-        isCompact: () => isCompact,
+        isCompact,
       });
       const call = pipelineCalls({ audit, call: shop.dispatcher.call.bind(shop.dispatcher) });
       const parameters = { clientRequestToken: entropy.uuid(), dryRun: true };

@@ -39,17 +39,12 @@ const secondMember = (when: string, change: object): RegionLoss => [
   ({ america }) =>
     (america.machine.others = [{ nodeId: "second", ...change }, { nodeId: "third" }]),
 ];
-const ownReport = (when: string, report: object): RegionLoss => [
-  when,
-  ({ america }) => (america.machine.report = report),
-];
 
 const memberDown = secondMember("a member is down", { reachable: false });
 const noReport: RegionLoss = [
   "a member sends no report",
   ({ america }) => (america.machine.reporting = []),
 ];
-const untriedStart = ownReport("a member has not tried its next start", { nextStart: undefined });
 const noLeader: RegionLoss = [
   "there is no leader",
   ({ america }) => (america.machine.hasLeader = false),
@@ -85,31 +80,23 @@ const regionRows: Readonly<Record<CheckOf<"status" | "leader">, readonly RegionL
   disk: [memberDown, secondMember("a member does not report its disk", { lowSpace: undefined })],
   certificates: [
     noReport,
-    untriedStart,
     secondMember("a member reports no expiry", { certificateExpiresAt: undefined }),
   ],
   versions: [memberDown],
   backups: [["no backup is known", ({ america }) => (america.machine.backup = {})]],
   hold: [noLeader],
-  restart: [noReport, untriedStart],
+  restart: [noReport],
   unsealing: [noReport],
   audit: [noReport],
-  "audit-shipping": [noReport, ownReport("a report omits it", { auditShipping: undefined })],
-  expiry: [noReport, noIndex, ownReport("a report omits the chain", { certificates: undefined })],
+  "audit-shipping": [noReport],
+  expiry: [noReport, noIndex],
   "ca-rotation": [noLeader],
   rotations: [noIndex],
   deadlines: [noIndex],
   leases: [onHold],
   webhooks: [onHold],
   syncs: [noLeader],
-  addresses: [
-    [
-      "people have no records yet",
-      ({ america }) => {
-        america.announceLevel(14);
-      },
-    ],
-  ],
+  addresses: [noLeader],
   keys: [noLeader],
   exposure: [noLeader],
   "follow-ups": [onHold],
@@ -271,18 +258,6 @@ describe("a health check without its evidence", () => {
     );
 
     assert.match(all.find(({ check }) => check === "expiry")?.message ?? "", /^Not checked/);
-  });
-
-  it("raises no alert for a member that only runs an older release", async () => {
-    const { america } = await openRegions();
-    Object.assign(america.machine.report, { certificates: undefined });
-
-    const samples = await america.health.samples(america.parts);
-
-    assert.deepEqual(
-      samples.filter(([{ check }, count]) => check === "expiry" && count > 0),
-      [],
-    );
   });
 
   for (const loss of new Set(Object.values(readinessRows))) {

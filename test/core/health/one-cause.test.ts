@@ -121,12 +121,12 @@ describe("members that agree with each other", () => {
   });
 
   it("are compared with the feature level of their release", async () => {
-    site.america.machine.member = { featureLevel: 18 };
+    site.america.machine.member = { featureLevel: 19 };
 
-    assert.match(await messageOf("versions", { releaseFeatureLevel: 18 }, 0), /^Running members/);
+    assert.match(await messageOf("versions", { releaseFeatureLevel: 19 }, 0), /^Running members/);
     assert.match(
-      await messageOf("versions", { releaseFeatureLevel: 19 }, 0),
-      /held at feature level 18/,
+      await messageOf("versions", { releaseFeatureLevel: 20 }, 0),
+      /held at feature level 19/,
     );
   });
 });

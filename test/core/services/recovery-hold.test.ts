@@ -3,6 +3,7 @@ import { describe, it } from "mocha";
 import { clusterId, nodeId } from "../../../src/base/ids.ts";
 import { serveLinkCall } from "../../../src/features/replication/receiving/serve-link-call.ts";
 import { RegionLinks } from "../../../src/features/replication/sending/region-links.ts";
+import { ownFeatureLevel } from "../../../src/core/machine/feature-level.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { KeyJob } from "../../../src/core/services/keys/key-job.ts";
 import { PurgeJob } from "../../../src/core/services/jobs/purge-job.ts";
@@ -91,7 +92,7 @@ describe("a cluster on hold", () => {
   it("destroys no key, and does not count the hold towards a key's waiting period", async () => {
     const [node, timers] = [await serviceNode(), new SetTimers()];
     const addresses = { peer: "h:1", grpc: "h:2", https: "h:3" };
-    const announced = { nodeId: nodeId("n1"), addresses, featureLevel: 13 };
+    const announced = { nodeId: nodeId("n1"), addresses, featureLevel: ownFeatureLevel };
     await node.group.propose({ kind: "announce_member", ...announced });
     const upkeep = new KeyJob(leading(node, timers));
     const { keyMetadata } = await node.call("CreateKey", { aliasName: "alias/old" });

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { epochMs } from "../../../src/base/ids.ts";
 import { sessionCaller, type Session } from "../../../src/core/access/principal.ts";
-import { ownFeatureLevel } from "../../../src/core/machine/feature-level.ts";
 import { purgedTable } from "../../../src/core/machine/history.ts";
 import type { ServiceDeps } from "../../../src/core/services/deps.ts";
 import { openDatabase, type Database } from "../../../src/core/storage/leveldb/database.ts";
@@ -260,16 +259,6 @@ describe("a cached read of an environment", () => {
       }
     });
   }
-
-  it("follows the region's feature level", async () => {
-    for (const level of [ownFeatureLevel, 15]) {
-      regions.america.announceLevel(level);
-      await compare(follower.parts, { principal: administrator }, [
-        "GetEnvironment",
-        { folders: ["shared/"] },
-      ]);
-    }
-  });
 
   it("follows the history when it drops the record of a purge", async () => {
     const { view } = regions.america.group;

@@ -12,7 +12,6 @@ import { requireKeyring } from "../../../src/core/services/deps.ts";
 import { defaultRequestRates, RateLimits } from "../../../src/core/services/rate-limits.ts";
 import { Sources, findVersionId } from "../../../src/features/environments/sources.ts";
 import { addUser, callOn } from "../../core/services/access/known-user.ts";
-import { announceOn } from "../../core/services/announced-members.ts";
 import { assertRefused, callerOf, refusalOf } from "../../core/services/service-node.ts";
 import { pipelineCalls } from "../../support/test-pipeline.ts";
 import { allow, deny } from "../replication/protected-fleet.ts";
@@ -178,9 +177,7 @@ describe("a read of an environment", () => {
     await assertRefused(value({ secretId: `${arn.slice(0, -6)}Former` }), "secret_not_found");
   });
 
-  it("reports an unfinished upgrade, and fails while the index is rebuilt", async () => {
-    await announceOn(shop, 15);
-    assert.equal((await get()).isUpgraded, false);
+  it("fails while the index is rebuilt", async () => {
     shop.group.view.isIndexComplete = () => false;
     await assertRefused(get(), "index_rebuilding");
   });

@@ -28,8 +28,7 @@ describe("the health check of environments", () => {
   async function check({
     by,
     untilMs,
-    isOld,
-  }: { by?: Principal; untilMs?: number; isOld?: true } = {}): Promise<string> {
+  }: { by?: Principal; untilMs?: number } = {}): Promise<string> {
     const subject: RequestSubject = {};
     const caller = { ...callerOf(shop.clock, by), subject };
     const findings = await checkEnvironments(
@@ -37,7 +36,7 @@ describe("the health check of environments", () => {
         shop.dispatcher.call(
           "ListEnvironments",
           caller,
-          isOld ? {} : request,
+          request,
         ) as Promise<ListEnvironmentsResponse>,
       untilMs,
     );
@@ -103,7 +102,7 @@ describe("the health check of environments", () => {
     assert.match(await check(), /^error/);
   });
 
-  it("says what its bounds or an older release left out", async () => {
+  it("says what its bounds left out", async () => {
     await shop.store(
       define("prod/"),
       ...times(7, (at) => put(`prod/V${at}`, "{{holdfast:./GONE}}")),
@@ -118,6 +117,5 @@ describe("the health check of environments", () => {
     };
     assert.match(await slowly(Infinity), /V4 does not resolve; and 2 more/);
     assert.match(await slowly(0), /^ok.*\nwarning.*after dev\/ were not checked/);
-    assert.match(await check({ isOld: true }), /^warning.*older release: 2/);
   });
 });

@@ -1,10 +1,7 @@
-// Protection on whole nodes: in the audit log, after a restore, and under the command of 0.7.0.
+// Protection on whole nodes: in the audit log, and after a restore.
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { startDevNode, type DevNode } from "../../cli/dev-node.ts";
-import { hasReleasedCommit, releasedBuild } from "../../release/released-build.ts";
 import { define, put } from "./shop.ts";
 import { HoldfastClient } from "../../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../../src/client/environment.ts";
@@ -38,16 +35,6 @@ describe("the protection of an environment", () => {
     });
     await until("the index is complete", () => restored.services.group.view.isIndexComplete());
     await assert.rejects(restored.client.deleteSecret({ secretId }), rejection);
-  });
-
-  it("survives env update by release 0.7.0, whose --force does not override it", async function () {
-    if (!hasReleasedCommit("0.7.0")) this.skip();
-    const { cli } = await releasedBuild("0.7.0");
-    const options = { cwd: node.folder, env: { ...node.environment, HOME: node.folder } };
-    const run = (line: string) =>
-      promisify(execFile)(process.execPath, [cli, ...line.split(" ")], options);
-    await run("env update prod/ --offline 1d --yes");
-    await assert.rejects(run("unset -e prod/ HOST --yes --force"), /prod\/ is protected/);
   });
 
   it("is audited by a follower that forwards the writes", async () => {

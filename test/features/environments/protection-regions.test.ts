@@ -9,10 +9,7 @@ import {
   save,
 } from "../replication/orphan-steps.ts";
 import { RegionInProcess } from "../replication/region-in-process.ts";
-import type { RegionWire } from "../../../src/features/replication/region-wire.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { isTooNewFor } from "../../../src/features/replication/definition-level.ts";
-import { regionCheck } from "../../../src/features/replication/region-support.ts";
 import { duringListing, definitionTags } from "./shop.ts";
 import { randomUUID } from "node:crypto";
 
@@ -62,32 +59,6 @@ describe("the protection of a replicated environment", () => {
     await regions.america.call("DeleteSecret", { ...deletion, overrideProtection: true });
     await regions.settle();
     assert.ok((await regions.europe.call("DescribeSecret", deletion)).deletedDate);
-  });
-
-  it("is rejected while the other region runs an earlier release", async () => {
-    const { america, europe, fleet } = regions;
-    const wire: RegionWire = {
-      ask: ({ region }, call, sent) => fleet.ask(from, region, { call, request: sent }),
-    };
-    const requireSupport = regionCheck(wire, () => 17);
-    Object.assign(america.parts.extensions.otherRegions ?? assert.fail(), { requireSupport });
-    europe.announceLevel(17);
-    await assertRefused(protect(), "region_lacks_feature", {
-      region: to,
-      feature: "protected environments",
-    });
-  });
-
-  it("keeps the definition from a region that would drop the flag", async () => {
-    await protect();
-    assert.ok(
-      isTooNewFor(regions.america.group.view.secret("app/.environment") ?? assert.fail(), 17),
-    );
-  });
-
-  it("is rejected until every member has upgraded", async () => {
-    regions.america.announceLevel(17);
-    await assertRefused(protect(), "upgrade_under_way");
   });
 
   it("does not hold up a forced deletion that the other region has acknowledged", async () => {

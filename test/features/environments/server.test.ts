@@ -140,8 +140,6 @@ describe("a definition", () => {
     region.group.view.absorb([{ row: "secret", name: secretId, record }]);
     await region.call("TagResource", { secretId, tags: [{ key: "team", value: "a" }] });
     await assertRefused(read(), "secret_not_found");
-    region.announceLevel(15);
-    await assertRefused(store({ [secretId]: {} }), "upgrade_under_way");
   });
 
   it("excludes a secret with its folder's name, and is listed only on request", async () => {

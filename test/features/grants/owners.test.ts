@@ -61,9 +61,4 @@ describe("the level own", () => {
     await assertRefused(t.node.call("PutApprovalRule", rule as never), "validation_failed");
     await assertRefused(t.grant("readers/app/", "own", "shop/"), "validation_failed");
   });
-
-  it("needs feature level 18", async () => {
-    const older = await team(17);
-    await assertRefused(older.grant("user/lee", "own", "shop/"), "upgrade_under_way");
-  });
 });

@@ -50,10 +50,6 @@ describe("a share", () => {
     ]) {
       assert.equal(await outcomeOf(attempt()), "validation_failed");
     }
-    assert.equal(
-      await outcomeOf((await team(16)).grant(readers, "read", "shared/")),
-      "upgrade_under_way",
-    );
   });
 
   it("is listed under its own holder, to its readers and its source's managers only", async () => {

@@ -9,10 +9,10 @@ export type Level = DraftOf<"PutGrant">["level"];
 export const hourMs = 3_600_000;
 const secretNames = ["shop/dev/db", "shop/dev2/db", "shop/prod/db", "shop/prod/pci/card"];
 
-export async function team(featureLevel?: number) {
+export async function team() {
   const region = await emptyRegion(() => undefined);
   const { node } = region;
-  await announceOn(node, featureLevel);
+  await announceOn(node);
   for (const name of secretNames) {
     await node.call("CreateSecret", { name, clientRequestToken: token(1), secretString: name });
   }

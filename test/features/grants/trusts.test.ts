@@ -1,7 +1,6 @@
 // Each guard of a service token that trusts a workload, and of the provider that it needs.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { since } from "../../../src/contract/feature-levels.ts";
 import type { DraftOf } from "../../../src/contract/operations.ts";
 import { identityOf } from "../../../src/core/api/audited-identity.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
@@ -372,12 +371,5 @@ describe("opening an identity provider to owners", () => {
   it("is rejected for client certificates", async () => {
     const { cert: authorities } = await loopbackCertificate();
     await assertRefused(put({ provider, authorities, forOwners: true }), "validation_failed");
-  });
-
-  it("waits for every member's upgrade, as a trust does", async () => {
-    t = await team(since.trusts - 1);
-    await put(ci);
-    await assertRefused(put({ provider, forOwners: true }), "upgrade_under_way");
-    await assertRefused(t.node.call("CreateServiceToken", trusting), "upgrade_under_way");
   });
 });

@@ -7,7 +7,6 @@ import { holderNamed } from "../../../src/core/services/authorization/grant-hold
 import { changeRecords } from "../../../src/core/services/change-records.ts";
 import { addGrant } from "../../../src/features/grants/folders.ts";
 import { policyText } from "../../core/access/example-policy.ts";
-import { announceOn } from "../../core/services/announced-members.ts";
 import { team, type Team } from "../grants/team.ts";
 import { assertRefused, callerOf } from "../../core/services/service-node.ts";
 import { addProvider, admissionOn, outcomeOf, presentToken, signOn, verified } from "./company.ts";
@@ -266,24 +265,6 @@ describe("a person", () => {
       (await people()).map(({ who }) => who),
       ["company:person/00u1"],
     );
-  });
-
-  it("is not recorded while a member runs 0.3.0", async () => {
-    const old = await team(14);
-    await addProvider(old.node);
-    await old.grant(dana, "read", "shop/dev/");
-
-    assert.deepEqual(
-      await old.readable(await signOn(old.node, { sub: "1", email: address })),
-      development,
-    );
-    assert.deepEqual((await old.node.call("ListPeople", {})).people, []);
-    await assertRefused(
-      addProvider(old.node, "company", { trustAddresses: false }),
-      "upgrade_under_way",
-    );
-    await announceOn(old.node);
-    assert.equal(await outcomeOf(signOn(old.node, { sub: "1", email: address })), "admitted");
   });
 
   describe("has an address", () => {

@@ -9,7 +9,6 @@ import { changeRecords } from "../../../src/core/services/change-records.ts";
 import { proposalTables as tables } from "../../../src/features/proposals/tables.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { addUser, callOn } from "../../core/services/access/known-user.ts";
-import { announceOn } from "../../core/services/announced-members.ts";
 import { Region, trusting } from "../../core/services/authorization/search/region.ts";
 import { assertRefused, callerOf } from "../../core/services/service-node.ts";
 import {
@@ -77,11 +76,6 @@ describe("a new proposal", () => {
     await assert.rejects(propose([]), /has no change/);
     await assert.rejects(propose([usual], ann, { reason: " " }), /blank/);
     await assertRefused(propose(times(501, (at) => put(`dev/V${at}`))), "proposal_too_large");
-  });
-
-  it("needs feature level 16", async () => {
-    await announceOn(shop, 15);
-    await assertRefused(propose(), "upgrade_under_way");
   });
 
   it("cannot change a rotated secret", async () => {

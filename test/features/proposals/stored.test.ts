@@ -18,7 +18,6 @@ import { assertRefused, callerOf } from "../../core/services/service-node.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import { define, denyOn, openShop, put, times, type Shop } from "../environments/shop.ts";
 import { allow } from "../replication/protected-fleet.ts";
-import { announceOn } from "../../core/services/announced-members.ts";
 
 const [secretId, dayMs] = ["dev/KEY", 86_400_000];
 
@@ -85,12 +84,6 @@ describe("a stored proposal", () => {
       assert.equal(await statusOf(await propose()), "pending");
     });
   }
-
-  it("does not record its environment during an upgrade", async () => {
-    await announceOn(shop, 16);
-    await propose();
-    assert.equal((await firstRecord()).environment, undefined);
-  });
 
   it("is listed in pages of at most 100 proposals or 2,000 secrets", async () => {
     await propose();

@@ -11,7 +11,7 @@ const usual: NodeReport = {
   isAuditWritable: true,
   auditShipping: [],
   nextStart: { restart: [], certificates: [], unsealing: [] },
-  testsKeyProgram: true,
+  consoleUrl: "",
   certificates: [],
   hostNames: [],
   certifiedNames: [],

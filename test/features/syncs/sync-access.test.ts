@@ -1,11 +1,6 @@
 // A sync gives nobody a new way to read.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { since } from "../../../src/contract/feature-levels.ts";
-import { regionCheck } from "../../../src/features/replication/region-support.ts";
-import type { RegionWire } from "../../../src/features/replication/region-wire.ts";
-import { assertRefused } from "../../core/services/service-node.ts";
-import { from, ProtectedFleet, to } from "../replication/protected-fleet.ts";
 import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
 import { standIns, SyncWorld, web } from "./sync-world.ts";
 import type { FindExpiries } from "../../../src/core/services/expiries.ts";
@@ -193,26 +188,5 @@ describe("access to syncs", () => {
     await restored.call("UpdateSync", { ...web, credential: world.standIn.credential });
     await restored.call("ResumeSync", web);
     assert.equal(await isDelivering(world, restored), true);
-  });
-
-  it("is never shared with a region of an earlier release", async () => {
-    const allowing = { destination: "github" };
-    const separate = await ProtectedFleet.open("separate");
-    separate.europe.announceLevel(since.syncs - 1);
-    await separate.america.call("AllowSyncDestination", allowing);
-    await assertRefused(
-      separate.america.call("ShareIdentities", { region: to }),
-      "region_lacks_feature",
-    );
-
-    const { america, europe, fleet } = await ProtectedFleet.open();
-    const wire: RegionWire = {
-      ask: ({ region }, call, request) => fleet.ask(from, region, { call, request }),
-    };
-    const requireSupport = regionCheck(wire, () => since.syncs - 1);
-    Object.assign(america.parts.extensions.otherRegions ?? assert.fail(), { requireSupport });
-    europe.announceLevel(since.syncs - 1);
-
-    await assertRefused(america.call("AllowSyncDestination", allowing), "region_lacks_feature");
   });
 });

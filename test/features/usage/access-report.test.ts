@@ -158,16 +158,6 @@ describe("LastAccessedDate", () => {
     await reporting.timers.run();
     assert.deepEqual(await dates(), expected);
   });
-
-  it("is stored as earlier releases store it, until every member has feature level 15", async () => {
-    await announceOn(node, 14);
-    await node.call("GetSecretValue", { secretId: "db" });
-    await reporting.timers.run();
-
-    const { name, arn, accessedDay: day } = node.group.view.secret("db") ?? assert.fail();
-    const reads = [{ name, arn, versionIds: [token(1)] }];
-    assert.deepEqual(node.group.proposed.at(-1), { kind: "note_accesses", day, reads });
-  });
 });
 
 describe("AccessReport", () => {

@@ -9,7 +9,6 @@ import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../../src/core/storage/codecs/command-codec.ts";
 import { withProtectionEvents } from "../../../src/features/environments/protection-events.ts";
 import { addUser, callOn } from "../../core/services/access/known-user.ts";
-import { announceOn } from "../../core/services/announced-members.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { until } from "../../support/waiting.ts";
 import { WebhookReceiver } from "../../support/webhook-receiver.ts";
@@ -253,16 +252,6 @@ describe("the event of an action", () => {
 
   it("is not stored in a region without webhooks", async () => {
     await turnProtection("off");
-    assert.equal(countStored(shop), 0);
-  });
-
-  it("is left out below feature level 19, where each action succeeds", async () => {
-    await createWebhook();
-    await announceOn(shop, 18);
-    await shop.call("DeleteSecret", { secretId: "dev/KEY", ...override });
-    await turnProtection("off");
-    await createToken("dev/");
-    await deleteNewKey();
     assert.equal(countStored(shop), 0);
   });
 

@@ -20,7 +20,7 @@ import { webhookHandlers } from "../../../src/features/webhooks/handlers.ts";
 import { FleetInProcess } from "../replication/fleet-in-process.ts";
 import { rotatingNode, ScriptedTarget } from "../rotation/scripted-rotation.ts";
 import { addUser, callOn, changeUser } from "../../core/services/access/known-user.ts";
-import { announceAll } from "../../core/services/announced-members.ts";
+import { announceOn } from "../../core/services/announced-members.ts";
 import {
   administrator,
   assertRefused,
@@ -312,16 +312,7 @@ describe("webhooks", () => {
   });
 
   it("announce a failing backup and an expiring certificate once", async () => {
-    const member = { nodeId: nodeId("n1") };
-    node.group.view.absorb([
-      { row: "configuration", configuration: announceAll().configuration() },
-    ]);
-    await node.group.propose({
-      kind: "announce_member",
-      ...member,
-      addresses: { peer: "here:1", grpc: "here:2", https: "here:3" },
-      featureLevel: 13,
-    });
+    await announceOn(node);
     await create();
     certificates = { peer: node.clock.now() + 3 * dayMs };
     deliver();

@@ -343,22 +343,6 @@ describe("the same webhook in two regions", () => {
     assert.deepEqual(await deliverAll(america), []);
   });
 
-  it("records no move while a node might not know of such events", async () => {
-    const { view } = europe.group;
-    const node = nodeId(`${europe.name}-n1`);
-    const member = view.member(node);
-    assert.ok(member !== undefined);
-    view.absorb([{ row: "member", nodeId: node, record: { ...member, featureLevel: 13 } }]);
-    await failOver();
-
-    const page = await view.eventsAfter(logIndex(0), 99);
-    assert.ok(page !== "too_old");
-    assert.deepEqual(
-      page.events.map(({ event }) => event.kind),
-      ["created", "created"],
-    );
-  });
-
   it("does not show a move to watchers", async () => {
     const { view } = europe.group;
     await failOver();

@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { announceOn } from "../../core/services/announced-members.ts";
-import { assertRefused } from "../../core/services/service-node.ts";
 import { until } from "../../support/waiting.ts";
 import { WebhookReceiver } from "../../support/webhook-receiver.ts";
 import { define, denyOn, openShop, put } from "../environments/shop.ts";
@@ -67,15 +65,4 @@ describe("a webhook on an environment", () => {
       assert.deepEqual(receiver.seen().slice(0, -1), expected);
     });
   }
-
-  it("accepts inherited only after an upgrade", async () => {
-    const shop = await openShop();
-    await announceOn(shop, 16);
-    const request = { name: "hook", url: "https://127.0.0.1:1/" };
-    await assertRefused(
-      shop.call("CreateWebhook", { ...request, inherited: true }),
-      "upgrade_under_way",
-    );
-    await shop.call("CreateWebhook", request);
-  });
 });

@@ -95,11 +95,6 @@ describe("the webhook of an application", () => {
     await create("of-the-region", []);
   });
 
-  it("needs feature level 18", async () => {
-    t = await team(17);
-    await assertRefused(create("shop/slack", ["shop/"]), "upgrade_under_way");
-  });
-
   it("needs an owner of every prefix, whatever a policy allows on a folder", async () => {
     await t.grant("user/dana", "own", "shop/dev/");
     const policyDocument = policyText(

@@ -1,6 +1,5 @@
 // EndSessions: revokes all sessions of a role, or those that a user or a person started.
 import { personId } from "../../access/principal.ts";
-import { supports } from "../../machine/feature-level.ts";
 import { personNamed, type NamedPerson } from "../authorization/persons.ts";
 import { entityId, needPrincipal, notFound, parseEntity } from "../entity-names.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
@@ -35,8 +34,8 @@ export const endSessions: Handler<"EndSessions"> = async (call, { principal, sub
 
 /** A provider of workloads has no records, so a subject of it cannot be checked. */
 async function isMissing(call: OperationCall, person: NamedPerson): Promise<boolean> {
-  const { group, access } = call.deps;
-  if (person.persons.length > 0 || !supports(group.view, "people")) return false;
+  const { access } = call.deps;
+  if (person.persons.length > 0) return false;
   const isOffered = signOnClients(access.known.records).some(
     ({ provider }) => provider === person.provider.name,
   );

@@ -13,7 +13,6 @@ import { addAccessKey, addToken, removeCredential } from "./plan-entities.ts";
 import { PlannedRecords, changeRecords } from "../change-records.ts";
 import type { Handler, OperationCall, AuthorizedCall } from "../operation-call.ts";
 import type { RecordTable } from "../../storage/codecs/record-table.ts";
-import { supports } from "../../machine/feature-level.ts";
 import { nextMark } from "./revocations.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 import { findTrust } from "../authorization/trusts.ts";
@@ -95,10 +94,9 @@ export const updateToken: Handler<"UpdateToken"> = async (call, request) => {
     change: (token) => ({
       ...token,
       active: request.active,
-      ...(token.active !== request.active &&
-        supports(call.deps.group.view, "accountability") && {
-          deactivations: nextMark(token.deactivations, call.deps.clock.now()),
-        }),
+      ...(token.active !== request.active && {
+        deactivations: nextMark(token.deactivations, call.deps.clock.now()),
+      }),
     }),
   });
   return {};

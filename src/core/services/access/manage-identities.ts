@@ -4,7 +4,6 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import { hasSameBytes } from "../../../base/bytes.ts";
 import { epochMs } from "../../../base/ids.ts";
 import type { BoundIdentity, IdentityProvider } from "../../../generated/record-types.ts";
-import { requireSupport, supports } from "../../machine/feature-level.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
@@ -28,9 +27,6 @@ export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, 
   const { functionRules, identity, access } = call.deps;
   const isNew = request.provider === undefined;
   const target = nameProvider(identity.account, request);
-  if (request.forOwners === true) {
-    await call.deps.extensions.otherRegions?.requireSupport(call, "trusts");
-  }
   const { provider, replacedIssuer } = await changeAccess(call, (records, { now }) => {
     const { name } = target;
     const before = records.get(recordTables.identityProvider, name);
@@ -41,9 +37,9 @@ export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, 
     if (holder !== undefined && holder.provider !== name) {
       throw refuseCall("entity_exists", { kind: "provider", name: holder.provider });
     }
-    const trustsAddresses = request.trustAddresses ?? usualTrust(call, before);
+    // A stored provider may have no setting, which must stay absent: see claimed-names.ts.
+    const trustsAddresses = request.trustAddresses ?? (before ? before.trustsAddresses : false);
     const put = { name, ...described, ...carriedOver(before, request, now), trustsAddresses };
-    requireUpgraded(call, put);
     // A set-up script that runs again must not end sessions.
     const settings = before !== undefined && isSame(before, put) ? before : put;
     const forOwners = chooseOpening(request.forOwners, put, { before, known: access.known });
@@ -72,12 +68,6 @@ function isSame(before: IdentityProvider, after: IdentityProvider): boolean {
     table.encode(before),
     table.encode({ ...after, changedAt: before.changedAt, forOwners: before.forOwners }),
   );
-}
-
-/** A node of an earlier release trusts every address, so nothing else is stored beside one. */
-function usualTrust({ deps }: OperationCall, before?: IdentityProvider): boolean | undefined {
-  if (before !== undefined) return before.trustsAddresses;
-  return supports(deps.group.view, "people") ? false : undefined;
 }
 
 function carriedOver(
@@ -137,12 +127,6 @@ function changedTrust(
     thumbprints: isReplaced ? [...thumbprints] : before.thumbprints,
     authorities,
   };
-}
-
-/** Rejects key discovery during an upgrade: a 0.1.0 node cannot discover an issuer's keys. */
-function requireUpgraded({ deps }: OperationCall, provider: IdentityProvider): void {
-  if (provider.kind !== "oidc" || (provider.keys ?? provider.keysUrl) !== undefined) return;
-  requireSupport(deps.group.view, "federation");
 }
 
 export const listIdentityProviders: Handler<"ListIdentityProviders"> = async (call, request) => {

@@ -4,7 +4,6 @@ import type { PolicyKind } from "../../access/policy-parse.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { epochMs } from "../../../base/ids.ts";
 import type { Group, PrincipalRecord, SharedPolicy } from "../../../generated/record-types.ts";
-import { supports } from "../../machine/feature-level.ts";
 import { PlannedRecords } from "../change-records.ts";
 import type { Handler } from "../operation-call.ts";
 import { actionCatalog } from "../../../contract/action-catalog.ts";
@@ -49,7 +48,7 @@ export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
     if (target.kind === "policy") putSharedPolicy(records, { name, document }, setting);
     else changeHolder(records, target, (holder) => withOwnPolicy(holder, { name, document }));
   });
-  return !supports(call.deps.group.view, "lint") ? {} : findingsIn(document);
+  return findingsIn(document);
 };
 
 export const createPolicy: Handler<"CreatePolicy"> = async (call, request) => {

@@ -14,7 +14,6 @@ import { refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { epochMs } from "../../../base/ids.ts";
 import type { PrincipalRecord, SessionKey } from "../../../generated/record-types.ts";
-import { supports, requireSupport } from "../../machine/feature-level.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
@@ -64,7 +63,6 @@ async function beginSession(
   if (role === undefined) throw refuseCall("entity_not_found", target);
 
   const session = newSession(call, role, request);
-  requireUpgraded(call, session);
   const sharedKey = sharedKeyFor(call, session);
   const credentials = sessionCredentials(session, { keyring: call.keyring, entropy, sharedKey });
   const assumed = sessionPrincipal(identity.account, session, credentials.accessKeyId);
@@ -96,13 +94,12 @@ export const getSignOnCredentials: Handler<"GetSignOnCredentials"> = async (call
  */
 function issueToUser(call: OperationCall): ResponseOf<"GetSignOnCredentials"> {
   const { principal } = call.caller;
-  const { clock, entropy, group, access } = call.deps;
+  const { clock, entropy, access } = call.deps;
   const { known } = access;
   const { credential, console: parent } = principal;
   if (credential === undefined || !isPersonSignedIn(principal, known)) {
     throw refuseCall("not_signed_on", {});
   }
-  requireSupport(group.view, "userCredentials");
   const issuedAt = clock.now();
   const expiresAt = Math.min(
     issuedAt + defaultSeconds * 1_000,
@@ -128,7 +125,7 @@ function sharedKeyFor({ deps }: OperationCall, { signIn }: Session): SessionKey 
   const { view } = deps.group;
   // Sign-outs are not replicated, so another region could not detect that the session is revoked.
   if (signIn?.console !== undefined) return undefined;
-  if (!supports(view, "sharedSessions") || isOnHold(view)) return undefined;
+  if (isOnHold(view)) return undefined;
   const key = deps.access.known.sessionKey();
   // Until it is linked again, a restored region accepts callers that other regions have revoked, so
   // it must not issue sessions that they accept.
@@ -174,13 +171,6 @@ function signInOf(principal: Principal): SignIn | undefined {
   const own = grants.length === 0 ? undefined : { share: quotaKeyOf(principal), grants };
   const console = inherited?.console ?? own;
   return (binding ?? console) && { binding, console };
-}
-
-/** Rejects newer session features during an upgrade: a 0.1.0 node would ignore their limits. */
-function requireUpgraded({ deps }: OperationCall, session: Session): void {
-  const { managedPolicies, transitiveTagKeys, sourceIdentity, webIdentity } = session;
-  if ((managedPolicies ?? transitiveTagKeys ?? sourceIdentity ?? webIdentity) === undefined) return;
-  requireSupport(deps.group.view, "federation");
 }
 
 /** Looks up a policy by name or ARN. Throws `policy_malformed` if there is none, as AWS does. */

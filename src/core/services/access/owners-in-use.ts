@@ -4,20 +4,11 @@
 // at all, and would treat a service token as an ordinary user, who may assume roles. Their first
 // use therefore needs that level in every region with these identities. It also leaves a record,
 // which keeps an older region from joining later.
-import { requireSupport } from "../../machine/feature-level.ts";
 import type { RecordReader } from "../../storage/codecs/record-table.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 import type { PlannedRecords } from "../change-records.ts";
-import type { OperationCall } from "../operation-call.ts";
 
 const recordId = "owners-in-use";
-
-/** Throws `upgrade_under_way`, and the errors of `OtherRegions.requireSupport`. */
-export async function requireOwnersSupported(call: OperationCall): Promise<void> {
-  requireSupport(call.deps.group.view, "owners");
-  if (areOwnersInUse(call.deps.access.known.records)) return;
-  await call.deps.extensions.otherRegions?.requireSupport(call, "owners");
-}
 
 export function areOwnersInUse(records: RecordReader): boolean {
   return records.get(recordTables.firstStart, recordId) !== undefined;

@@ -1,5 +1,5 @@
 // The versions of a managed policy. The default version's text stays in the record's `document`,
-// so authorization, and a region that runs an older release, need to know nothing of versions.
+// so authorization needs to know nothing of versions.
 import { lintPolicy } from "../../access/policy-lint.ts";
 import { epochMs, type EpochMs } from "../../../base/ids.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";

@@ -7,7 +7,6 @@ import type {
   PrincipalRecord,
   Revocation,
 } from "../../../generated/record-types.ts";
-import { supports } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { type RecordTable, readRecord, recordsIn } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
@@ -29,7 +28,7 @@ import { recordTables, identityHomeId } from "../../storage/codecs/record-tables
 const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
 const { accessRequest, revocation: table } = recordTables;
 
-type RevokingView = Pick<StateView, "configuration" | "member" | "record">;
+type RevokingView = Pick<StateView, "record">;
 type Enforcement = (records: PlannedRecords, revocation: Revocation, level: number) => void;
 
 /** How each kind of revocation is applied. None of them ever grants access. */
@@ -126,7 +125,7 @@ export function recordRevocations(records: PlannedRecords, view: RevokingView, a
     putRevocation(records, { ...change, count: next(revocationCount(records, change)), at });
   }
   const states = { records, before: recordsIn(view), at };
-  for (const write of supports(view, "followUps") ? records.writes : []) {
+  for (const write of records.writes) {
     for (const each of narrowingsIn(write, states)) putRevocation(records, each);
   }
 }
@@ -204,7 +203,7 @@ function providerChanges({ records, view, id: holder }: Written): readonly Chang
   const unbound = before.identities
     .filter(({ id }) => !left.has(id))
     .map(({ id }): Change => ({ kind: "binding-deleted", holder, subject: id, count: revoked }));
-  if (after !== undefined || !supports(view, "sharedSessions")) return unbound;
+  if (after !== undefined) return unbound;
   return [
     ...unbound,
     { kind: "provider-deleted", holder, subject: uniqueIdOf(before), count: revoked },

@@ -1,6 +1,5 @@
 // Says so when the name of a person, or of a provider's group, matches nobody who has signed in.
 import { closestWord } from "../../../base/closest-word.ts";
-import { supports } from "../../machine/feature-level.ts";
 import { contentsOf } from "../all-records.ts";
 import { providerOfHolder } from "../authorization/grant-holders.ts";
 import {
@@ -58,8 +57,7 @@ export async function unmatchedHolders(
   call: CallerInState,
   holders: readonly string[],
 ): Promise<readonly string[]> {
-  const { group, access } = call.deps;
-  if (!supports(group.view, "people")) return [];
+  const { access } = call.deps;
   const byProvider = new Map<string, ReturnType<typeof knownNames>>();
   const messages: (string | undefined)[] = [];
   for (const holder of new Set(holders)) {

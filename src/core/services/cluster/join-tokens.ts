@@ -5,7 +5,6 @@ import { hex } from "../../../base/bytes.ts";
 import { epochMs, nodeId } from "../../../base/ids.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
-import { supports } from "../../machine/feature-level.ts";
 import { readRecord } from "../../storage/codecs/record-table.ts";
 import {
   isPersonRevoked,
@@ -46,7 +45,6 @@ export async function recordCreator(
     deps: { group, access },
     caller,
   } = call;
-  if (!supports(group.view, "accountability")) return publicId(digest);
   const principal = storedPrincipal(caller.principal);
   const binding = bindingIn(caller.principal.credential);
   const creator = {

@@ -20,7 +20,7 @@ export function readAuthority(view: Pick<StateView, "record">): RegionAuthority 
   return readRecord(view, recordTables.authority, recordId);
 }
 
-/** The trusted CAs, as PEM. The one that signs is first: older releases read only that. */
+/** The trusted CAs, as PEM. The one that signs is first. */
 export function bundleOf({ certificate, rotation }: RegionAuthority): string {
   return certificate + (rotation?.standby?.certificate ?? "");
 }

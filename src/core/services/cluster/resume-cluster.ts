@@ -1,7 +1,6 @@
 // ResumeCluster reports the work that the hold is deferring, and lifts the hold.
 import { epochMs, type EpochMs } from "../../../base/ids.ts";
 import type { StateView, IndexedName } from "../../machine/state-view.ts";
-import { supports } from "../../machine/feature-level.ts";
 import { keyReplacement } from "../exposure/key-replacement.ts";
 import { closeRequest, stateOf, stepOf } from "../access/request-records.ts";
 import { awaitRegions, putFollowUp, requestLoginChecks } from "../follow-ups.ts";
@@ -67,9 +66,7 @@ export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) 
   await changeRecords(call, (records) => {
     const lifted = records.get(recordTables.recoveryHold, holdPlace.id);
     // This record keeps the syncs paused, because the original cluster may still be writing.
-    if (lifted && supports(view, "syncs")) {
-      records.put(recordTables.recoveryHold, lastHoldId, lifted);
-    }
+    if (lifted) records.put(recordTables.recoveryHold, lastHoldId, lifted);
     records.remove(recordTables.recoveryHold, holdPlace.id);
     leave(records);
     resetIdentityCursor(records);
@@ -98,7 +95,6 @@ async function followUpsOf(call: OperationCall, hold: ClusterHold, linked: reado
       if (!isOpen || (request.requested?.at ?? 0) > (hold.backupCreatedAt ?? 0)) continue;
       closeRequest(records, request, { state: "ended", closed: stepOf(call) });
     }
-    if (!supports(view, "followUps")) return;
     awaitRegions(records, [...new Set([...trusted, ...unlinked])]);
     requestLoginChecks(records, clock.now());
     if (hold.backupCreatedAt === undefined) return;

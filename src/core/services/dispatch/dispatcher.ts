@@ -5,7 +5,6 @@ import { parseSecretId } from "../../../base/arn.ts";
 import { refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import type { ForwardedResponse, RaftGroup, ReceivedRequest } from "../../consensus/raft-group.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
-import { featureLevel } from "../../machine/feature-level.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { Caller, RequestSubject } from "../authorization/caller.ts";
 import { IndexNotingGroup, provenByEntry, type NotedIndex } from "./group-in-call.ts";
@@ -61,7 +60,6 @@ export class Dispatcher {
     draft: DraftOf<Name>,
   ): Promise<ResponseOf<Name>> {
     try {
-      requireFeatureLevel(this.#deps.group, operation, draft);
       const runsHere = !isForLeader(operation) || this.#deps.group.leadership().kind === "leader";
       if (!runsHere) return await this.#forward(operation, caller, draft);
       const noted: NotedIndex = { index: undefined };
@@ -250,16 +248,6 @@ function requireTokenAndName(operation: OperationName, request: object): void {
   }
   if (secretId !== undefined) requireAllowedSecretId(secretId);
   if (operation === "CreateSecret") requireAllowedName(name ?? "");
-}
-
-/** Throws `upgrade_under_way` if the request needs a feature level that the region lacks. */
-function requireFeatureLevel({ view }: RaftGroup, operation: OperationName, draft: object): void {
-  const { since, newFields, laterFields = {} } = operations[operation];
-  if (since === undefined) return;
-  const isSet = (field: string): boolean => Reflect.get(draft, field) !== undefined;
-  const later = Object.entries(laterFields).map(([field, level = 0]) => (isSet(field) ? level : 0));
-  const needed = Math.max((newFields?.some(isSet) ?? true) ? since : 0, ...later);
-  if (featureLevel(view) < needed) throw refuseCall("upgrade_under_way", {});
 }
 
 /**

@@ -4,7 +4,6 @@ import { hex } from "../../../base/bytes.ts";
 import { Plaintext } from "../../../base/plaintext.ts";
 import { digestOf } from "../../crypto/digest.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
-import { supports } from "../../machine/feature-level.ts";
 import { recordsOf } from "../all-records.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { RecordWrite } from "../../machine/change-records.ts";
@@ -120,7 +119,7 @@ export function exposedValueWrites(
   deps: ServiceDeps,
   { secret, versionId, plaintext, writtenAt }: WrittenValue,
 ): readonly RecordWrite[] {
-  if (writtenAt > (revealedUntil(deps) ?? -1) || !supports(deps.group.view, "followUps")) return [];
+  if (writtenAt > (revealedUntil(deps) ?? -1)) return [];
   const digests = valueDigests(requireKeyring(deps.keys), secret, plaintext);
   return exposedValueIds([...digests, "version"], secret, versionId).map((id) => ({
     table: table.name,

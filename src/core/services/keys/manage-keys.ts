@@ -24,7 +24,6 @@ import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { isWithin } from "../../access/policy-overlap.ts";
-import { supports } from "../../machine/feature-level.ts";
 import { narrowingOf, putRevocation } from "../regions/revocation-records.ts";
 import { recordsOf } from "../all-records.ts";
 import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
@@ -134,7 +133,7 @@ export const putKeyPolicy: Handler<"PutKeyPolicy"> = async (call, { keyId, polic
     const changed = { ...key, policy, policyPrincipals };
     requireRepairable(call, changed);
     const isShared = records.get(recordTables.identityHome, identityHomeId) !== undefined;
-    if (isShared && supports(call.deps.group.view, "followUps") && !isWithin(key.policy, policy)) {
+    if (isShared && !isWithin(key.policy, policy)) {
       const holder = `${recordTables.key.name} ${key.id}`;
       putRevocation(records, narrowingOf(holder, ["policy", key.policy], call.deps.clock.now()));
     }

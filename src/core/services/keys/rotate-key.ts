@@ -13,7 +13,6 @@ import {
   mayDo,
 } from "../../keys/key-states.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
-import { supports } from "../../machine/feature-level.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { changeKey, requireChangeable, requireOwn, requireUnlinked } from "./change-key.ts";
 import type { ApplicationRotation, KeyPlan } from "../extensions.ts";
@@ -33,8 +32,7 @@ export const rotateKeyOnDemand: Handler<"RotateKeyOnDemand"> = async (call, requ
     if (destroyRetired) requireOwn(plan.key);
     // As in AWS, the schedule of automatic rotation stays.
     const { periodStart, createdAt } = newestVersion(plan.key) ?? {};
-    const keepsSchedule =
-      plan.key.rotationPeriodDays !== undefined && supports(call.deps.group.view, "keySchedule");
+    const keepsSchedule = plan.key.rotationPeriodDays !== undefined;
     const kept = keepsSchedule && { periodStart: periodStart ?? createdAt };
     const after = rotated(plan, {
       keyring: call.keyring,

@@ -13,7 +13,6 @@ import {
   nextStateCount,
   withStateCount,
 } from "../../keys/key-states.ts";
-import { supports } from "../../machine/feature-level.ts";
 import { recordsIn, type RecordReader } from "../../storage/codecs/record-table.ts";
 import { identityHomeId, recordTables } from "../../storage/codecs/record-tables.ts";
 import type { PlannedRecords } from "../change-records.ts";
@@ -32,11 +31,10 @@ function revocationOf(records: RecordReader, keyId: string): Revocation | undefi
 
 /** Records the key's new state for the other regions, and returns the key to store. */
 export function withSharedState(
-  { group, identity }: ServiceDeps,
+  { identity }: ServiceDeps,
   { records, now }: KeyPlan,
   key: Key,
 ): Key {
-  if (!supports(group.view, "sharedSessions")) return key;
   const name = { kind: disabledKeyKind, subject: key.id };
   // Another region may have reached a higher count before a failover.
   const known = Math.max(key.stateCount ?? 0, revocationCount(records, name));

@@ -3,7 +3,6 @@
 import { hasSessionPolicy, type Principal } from "../../access/principal.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { ManagingService, PrincipalRecord } from "../../../generated/record-types.ts";
-import { requireSupport } from "../../machine/feature-level.ts";
 import {
   owningServiceOf,
   hasStoredValue,
@@ -66,7 +65,6 @@ export function ownerOfNew(call: Call, secretName: string): string | undefined {
   if (!isService(call.caller.principal, service)) {
     throw refuseCall("secret_name_reserved", { service: service.name });
   }
-  requireSupport(call.deps.group.view, "ownership");
   return service.name;
 }
 

@@ -33,10 +33,7 @@ interface Queries {
   readonly FindDecision: { readonly query: string; readonly result: StoredDecision | null };
   readonly ScanAudit: { readonly query: TrailScan; readonly result: ScannedTrail };
   readonly CountActivity: { readonly query: ActivityScan; readonly result: TrailSummary };
-  /**
-   * An owner's scans have their own names, so that a member of an earlier release rejects them. It
-   * would ignore a new field, and return every record.
-   */
+  /** An owner's scan, which returns only the records that the owner may see. */
   readonly ScanOwnedAudit: Queries["ScanAudit"];
   /** It only counts as an owner's scan. The sender must have authorized its filter. */
   readonly CountOwnedActivity: Queries["CountActivity"];
@@ -45,7 +42,6 @@ interface Queries {
 
 const explanations = {
   unreachable: `did not respond: check it with ${quotedCommand("status")}`,
-  unsupported: "runs a release that cannot serve this report: upgrade it",
   busy: "is running too many searches: retry",
   disabled: "keeps no audit log: set audit.enabled",
   unreadable: "cannot read its audit files: check its disk and audit.directory",
@@ -100,7 +96,7 @@ export async function queryMember<Name extends keyof Queries>(
       signal: caller.signal,
     });
     if (response.ok) return JSON.parse(textOf(response.body) ?? "") as Queries[Name]["result"];
-    return response.refusal.code === "unknown_operation" ? "unsupported" : "unreachable";
+    return "unreachable";
   } catch (error) {
     if (error instanceof RefusedError) return "unreachable";
     throw error;

@@ -12,8 +12,6 @@ import { summarizeEvent, type AuditFilter } from "../../../contract/audit-search
 import { describeGap } from "../../../contract/audit-gaps.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { tokenIdOr } from "../../../contract/token-text.ts";
-import { supports } from "../../machine/feature-level.ts";
-import type { ServiceDeps } from "../deps.ts";
 import { findKey, keySearch } from "../keys/find-key.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
@@ -61,7 +59,8 @@ export const searchAudit: Handler<"SearchAudit"> = async (call, request) => {
   const sources: Source[] = [];
   const missing: (readonly [NodeId, MissingReason])[] = [];
   // An owner sees no record of a key, and must not learn which key an alias names.
-  const keyId = query === "ScanAudit" ? findSearchedKey(call.deps, request.secret) : undefined;
+  const keyName = query === "ScanAudit" ? request.secret : undefined;
+  const keyId = keyName === undefined ? undefined : findKey(keySearch(call.deps), keyName)?.id;
   const scan = {
     filter: { ...filter, keyId },
     maxRecords,
@@ -97,12 +96,6 @@ export const searchAudit: Handler<"SearchAudit"> = async (call, request) => {
     ),
   };
 };
-
-/** A member of an earlier release would leave out the key's records without saying so. */
-function findSearchedKey(deps: ServiceDeps, named: string | undefined): string | undefined {
-  if (named === undefined || !supports(deps.group.view, "keySearch")) return undefined;
-  return findKey(keySearch(deps), named)?.id;
-}
 
 function filterOf(request: RequestOf<"SearchAudit">): AuditFilter {
   const { secret, secretName, folder, category, action, outcome } = request;

@@ -6,7 +6,6 @@ import { decodeResponse, encodeRequest, encodeResponse } from "../../../contract
 import { aboutSecret, refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { receiptTable, type ChangeSecrets } from "../../machine/change-secrets.ts";
-import { requireSupport } from "../../machine/feature-level.ts";
 import { planUntilApplied, PlannedRecords } from "../change-records.ts";
 import { propose, requireToken, type Handler, type OperationCall } from "../operation-call.ts";
 import { activeRegion } from "../regions/new-secrets.ts";
@@ -15,14 +14,13 @@ import { planChange, type Change, type PlannedChange } from "./batch-steps.ts";
 import { currentLabel } from "../../secrets/secret.ts";
 import type { PlannedSecret } from "../extensions.ts";
 
-/** Throws `upgrade_under_way`, `batch_token_in_use`, and the error of the first failing change. */
+/** Throws `batch_token_in_use`, and the error of the first failing change. */
 export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => {
   const token = requireToken(request.clientRequestToken);
   const { changes = [], dryRun = false, earlierCreations = 0 } = request;
   const { group, trail } = call.deps;
 
   if (changes.length === 0) return { results: [] };
-  requireSupport(group.view, "batch");
 
   // A receipt is the request's digest followed by the response. Only the same principal finds it.
   const id = `${token} ${call.caller.principal.arn}`;

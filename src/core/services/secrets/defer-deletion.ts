@@ -1,7 +1,6 @@
 // A forced deletion of an unknown name succeeds, as in AWS. After a failover, the lost region may
 // have a secret of that name that was never replicated, so the deletion is kept until it returns.
 import { refuseCall } from "../../../contract/errors/errors.ts";
-import { supports } from "../../machine/feature-level.ts";
 import { isTakeoverOpen } from "../regions/new-secrets.ts";
 import { rulesFrom } from "../authorization/replication-rules.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
@@ -24,8 +23,7 @@ export function lenderOf(
     rulesFrom(group.view, region).some(({ prefix }) => name.startsWith(prefix));
   const regions =
     addressed === undefined ? access.known.standsInFor().filter(isProtected) : [addressed];
-  const lender = regions.find((region) => isTakeoverOpen(group.view, region));
-  return supports(group.view, "followUps") ? lender : undefined;
+  return regions.find((region) => isTakeoverOpen(group.view, region));
 }
 
 /** Throws `secret_not_found` if there are too many: the caller must not believe that it is gone. */

@@ -4,7 +4,6 @@ import type { SecretArn } from "../../../base/arn.ts";
 import { textOf } from "../../../base/bytes.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
-import { supports } from "../../machine/feature-level.ts";
 import {
   firstPlacement,
   grown,
@@ -113,10 +112,8 @@ export async function addCopies(
 
 /** The replica region decides whether this caller may overwrite its secret of the same name. */
 function overwriting({
-  deps,
   caller,
-}: Pick<OperationCall, "deps" | "caller">): Pick<RegionCopy, "overwrites" | "overwrittenBy"> {
-  if (!supports(deps.group.view, "overwriter")) return { overwrites: true };
+}: Pick<OperationCall, "caller">): Pick<RegionCopy, "overwrites" | "overwrittenBy"> {
   const principal = encodePrincipal(storedPrincipal(caller.principal), caller);
   return { overwrites: true, overwrittenBy: textOf(principal) ?? "" };
 }

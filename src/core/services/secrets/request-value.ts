@@ -5,7 +5,6 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import { samePasswordPrefix } from "../../../contract/same-password.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
-import { supports } from "../../machine/feature-level.ts";
 import type { NewVersion, ValueKind, VersionId, SecretRecord } from "../../secrets/secret.ts";
 import { sealingMaterial } from "../keys/key-of-secret.ts";
 import type { OperationCall } from "../operation-call.ts";
@@ -89,7 +88,6 @@ export function sealFor(
 ): NewVersion {
   const under = sealingMaterial(call, kmsKeyId);
   const version = sealVersion(call.keyring, { name, arn, versionId, under }, value);
-  const keepsSchedule =
-    versionId.startsWith(samePasswordPrefix) && supports(call.deps.group.view, "keptSchedules");
+  const keepsSchedule = versionId.startsWith(samePasswordPrefix);
   return keepsSchedule ? { ...version, keepsSchedule } : version;
 }

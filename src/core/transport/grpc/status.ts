@@ -203,7 +203,7 @@ export function withDetails(bare: BareStatus, entropy: Pick<Entropy, "uuid">): B
 function failureTrailers(failed: FailedStatus): Metadata {
   const metadata = metadataOf([["holdfast-request-id", failed.requestId]]);
   metadata.set(detailsTrailer, statusDetails(failed));
-  // Clients of release 0.1.0 read these two instead of the details.
+  // The manual offers these two to clients that do not decode the details.
   if (failed.refusal !== undefined) metadata.set("holdfast-refusal", failed.refusal.code);
   metadata.set("holdfast-error", failed.reason);
   return metadata;

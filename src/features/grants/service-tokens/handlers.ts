@@ -6,7 +6,6 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { OperationOf, ResponseOf } from "../../../contract/operations.ts";
 import { changeShared } from "../../../core/services/access/change-access.ts";
 import { nameReceiver } from "../../../core/services/access/credential-receivers.ts";
-import { requireOwnersSupported } from "../../../core/services/access/owners-in-use.ts";
 import { readPage } from "../../../core/services/all-records.ts";
 import { entityId } from "../../../core/services/entity-names.ts";
 import type { Handler, HandlersFor, OperationCall } from "../../../core/services/operation-call.ts";
@@ -46,10 +45,8 @@ const createServiceToken: Handler<"CreateServiceToken"> = async (call, request) 
   const { name, level = defaultLevel, kind = "token" } = request;
   const folder = parsePrefix(request.prefix);
   if (folder === "") throw invalid("prefix", "be a folder such as shop/prod/");
-  // An open provider is proof that every region with these identities supports trusts.
   const workload = await parseWorkload(call, request);
   const lifetimeSeconds = workload ? 0 : (request.lifetimeSeconds ?? 90 * daySeconds);
-  await requireOwnersSupported(call);
   await requireRoom(call, folder);
   const principal = `user/${toUserName(folder, name)}`;
   const credential = workload ? undefined : mintCredential(call, { principal, folder, kind });

@@ -32,8 +32,7 @@ type OpenProviders = NonNullable<ResponseOf<"ListServiceTokens">["openProviders"
 
 /**
  * Returns the workload that the request wants to trust, if any. The request must state the kind
- * `trust`, because an earlier release rejects that, but would ignore the other two fields and issue
- * a credential. Throws `validation_failed` and `provider_not_for_owners`.
+ * `trust`. Throws `validation_failed` and `provider_not_for_owners`.
  */
 export async function parseWorkload(
   call: OperationCall,

@@ -80,7 +80,7 @@ export interface Finding {
   /** A message that says what was tested and the outcome. Never contains a password. */
   readonly sentence: string;
   readonly objection?: Objection;
-  /** Clients up to 0.7.0 stop a set-up unless the user accepts the finding by this name. */
+  /** A client stops a set-up unless the user accepts the finding by this name. */
   readonly risk?: string;
   readonly hasMoved?: true;
 }

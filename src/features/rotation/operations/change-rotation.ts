@@ -21,7 +21,6 @@ import { auditAbandoned } from "../../../core/services/secrets/audit-events.ts";
 import { rotationTables } from "./tables.ts";
 import { findRotationFunction } from "./rotation-functions.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";
-import { supports } from "../../../core/machine/feature-level.ts";
 
 export interface PlannedRotation {
   readonly rotation: SecretRotation;
@@ -88,12 +87,11 @@ async function proposeRotation(
   const kept = readRecord(call.deps.group.view, rotationHistory, arn) ?? { rotations: [] };
   const recorded = withEndByHand(kept, before?.run);
   const isFinished = note?.outcome === "succeeded" && note.run.purpose === "rotation";
-  const proof = isFinished &&
-    supports(call.deps.group.view, "finishedRuns") && {
-      builtin: builtInOf(call.deps, rotation),
-      finishedVersionId: note.run.versionId,
-      replacedVersionId: labels.get(currentLabel),
-    };
+  const proof = isFinished && {
+    builtin: builtInOf(call.deps, rotation),
+    finishedVersionId: note.run.versionId,
+    replacedVersionId: labels.get(currentLabel),
+  };
   const history =
     note && rotationHistory.encode(withNote(recorded, note.run, { ...note, at }, { ...proof }));
   const expectedRevision = before?.revision ?? 0;

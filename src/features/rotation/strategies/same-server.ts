@@ -24,7 +24,7 @@ import type { DatabaseEngine } from "./database-engine.ts";
 import { proveSession, tryLogin } from "./log-in.ts";
 import type { RotationRun } from "../../../core/secrets/rotation.ts";
 
-/** Releases up to 0.7.0 recognize such a rotation by this text, so never reword it. */
+/** `wasTakenBack` finds this text in stored messages, so never reword it. */
 const takenBackPrefix = "The rotation was taken back";
 
 /**

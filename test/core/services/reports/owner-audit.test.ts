@@ -9,7 +9,6 @@ import { trailFolderAt } from "../../../../src/core/audit/trail-writer.ts";
 import type { ServiceDeps } from "../../../../src/core/services/deps.ts";
 import { Dispatcher } from "../../../../src/core/services/dispatch/dispatcher.ts";
 import { MemberQueries } from "../../../../src/core/services/reports/member-queries.ts";
-import { refuse } from "../../../../src/contract/errors/errors.ts";
 import { incidentHandlers } from "../../../../src/features/incidents/feature.ts";
 import { define, denyOn, put } from "../../../features/environments/shop.ts";
 import { team, type Team } from "../../../features/grants/team.ts";
@@ -81,7 +80,7 @@ describe("an owner's view of the audit log", () => {
     const trail = await openTrail(trailFolderAt(folder.path));
     const { identity } = node.parts;
     const clock = node.clock;
-    const audit = new AuditGate({ ...identity, clock, entropy, trail, isCompact: () => true });
+    const audit = new AuditGate({ ...identity, clock, entropy, trail, isCompact: true });
     const calls = pipelineCalls({ audit, call: (...given) => node.dispatcher.call(...given) });
     let count = 10;
     const call = <Name extends PublicOperationName>(
@@ -274,19 +273,6 @@ describe("an owner's view of the audit log", () => {
     const isOwned = buildOwnerTest({ deps: t.node.parts, caller: { principal } });
     const start = "arn:aws:secretsmanager:us-east-1:000000000000:secret:app/api";
     assert.deepEqual([isOwned(`${start}-backup`), isOwned(`${start}-AbCdEf`)], [false, true]);
-  });
-
-  it("gets nothing from a member of an earlier release", async () => {
-    const earlier: typeof sendToMember = async (member, request) =>
-      ["ScanAudit", "CountActivity"].includes(request.operation)
-        ? sendToMember(member, request)
-        : refuse("unknown_operation", {});
-    const { records, missingNodes = [] } = await search({}, t.lee, earlier);
-    assert.deepEqual([records, missingNodes.map(({ reason }) => reason)], [[], ["unsupported"]]);
-    const { node } = await team(18);
-    for (const filter of [{ category: "reads" }, { folder: "app/" }] as const) {
-      await assertRefused(node.call("SearchAudit", filter), "upgrade_under_way");
-    }
   });
 
   it("uses at most two of a node's scans", async () => {

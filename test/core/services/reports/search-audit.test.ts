@@ -139,7 +139,7 @@ describe("SearchAudit", () => {
     assert.ok(pages.length <= 3, `${pages.length} pages`);
   });
 
-  it("names an older release and an unreadable log on every page", async () => {
+  it("names a member that refuses and an unreadable log on every page", async () => {
     const { pages, found } = await searchAll({ since: timeOf(2_700) }, async (member, request) => {
       if (member === "n2") return { ok: false, refusal: { code: "unknown_operation", facts: {} } };
       if (member === "n1") return sendToMember(member, request);
@@ -155,7 +155,7 @@ describe("SearchAudit", () => {
       pages.map(({ missingNodes = [] }) =>
         missingNodes.map((each) => `${each.nodeId} ${each.reason}`),
       ),
-      Array(3).fill(["n2 unsupported", "n3 unreadable"]),
+      Array(3).fill(["n2 unreachable", "n3 unreadable"]),
     );
   });
 

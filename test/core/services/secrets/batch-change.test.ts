@@ -1,12 +1,10 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../../src/core/access/principal.ts";
-import { nodeId } from "../../../../src/base/ids.ts";
 import type { DraftChange } from "../../../../src/contract/batch.ts";
 import { RefusedError, type RefusalCode } from "../../../../src/contract/errors/errors.ts";
 import { applyCommand } from "../../../../src/core/machine/apply.ts";
 import { enqueue } from "../../../../src/core/machine/journal.ts";
-import { votersOnly } from "../../../../src/core/raft/configuration.ts";
 import { MemoryState } from "../../../support/memory-state.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { recordedCalls, RecordedTrail } from "../../../node/audit/recorded-trail.ts";
@@ -259,13 +257,6 @@ describe("ChangeSecrets", () => {
     await dryRun([set("a", "create")]);
 
     assert.equal(node.group.view.secret("a"), undefined);
-  });
-
-  it("waits until every node is upgraded", async () => {
-    const configuration = votersOnly([nodeId("of-0.1.0")]);
-    node.group.view.absorb([{ row: "configuration", configuration }]);
-
-    await assertRefused(batch([set("db", "update")]), "upgrade_under_way");
   });
 
   it("replicates its changes, and changes no replica", async () => {

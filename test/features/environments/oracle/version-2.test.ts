@@ -93,17 +93,12 @@ async function transcript({ name, cli, server }: Pairing, seed: number, parent: 
   });
 
   for (const seed of seeds(3)) {
-    it(`gets what 0.5.0 gives it from either command line and server, with SEED=${seed}`, async () => {
+    it(`gets what 0.5.0 gives it, with SEED=${seed}`, async () => {
       const released = { name: "old-on-old", cli: oldCli, server: oldNode.environment() };
       const expected = await transcript(released, seed, node.folder);
 
-      for (const pairing of [
-        { name: "new-on-new", cli: holdfastProgram, server: node.environment },
-        { name: "new-on-old", cli: holdfastProgram, server: released.server },
-        { name: "old-on-new", cli: oldCli, server: node.environment },
-      ]) {
-        assert.equal(await transcript(pairing, seed, node.folder), expected, pairing.name);
-      }
+      const current = { name: "new-on-new", cli: holdfastProgram, server: node.environment };
+      assert.equal(await transcript(current, seed, node.folder), expected);
     });
   }
 });
