@@ -13,7 +13,7 @@ export const shippingChecks: Checks<"audit-shipping"> = async ({ deps, reports }
     // A loss cannot be repaired, so it must not hide behind the lag that caused it.
     return [...auditShipping.map(shippingLoss), ...auditShipping.map(shippingLag)].find(Boolean);
   });
-  const isShipping = [...reports.values()].some((report) => report?.auditShipping?.length);
+  const isShipping = [...reports.values()].some((report) => report?.auditShipping.length);
   const allIsWell = `No audit collector or archive is ${isShipping ? "behind" : "configured"}.`;
   return { "audit-shipping": [lags, allIsWell] };
 };

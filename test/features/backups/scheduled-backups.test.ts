@@ -17,7 +17,6 @@ import { ScheduledBackups } from "../../../src/features/backups/scheduled-backup
 import { backupName, type BackupStore } from "../../../src/features/backups/backup-store.ts";
 import { directoryStore } from "../../../src/features/backups/open-store.ts";
 import { BackupService } from "../../../src/features/backups/create-backup.ts";
-import { ownFeatureLevel } from "../../../src/core/machine/feature-level.ts";
 import { holdPlace, holdRecord } from "../../../src/core/storage/new-cluster.ts";
 import { serviceNode, type ServiceNode } from "../../core/services/service-node.ts";
 import {
@@ -55,12 +54,7 @@ describe("scheduled backups", () => {
     first = await serviceNode();
     const addresses = { peer: "h:1", grpc: "h:2", https: "h:3" };
     const { nodeId } = backupIdentity;
-    await first.group.propose({
-      kind: "announce_member",
-      nodeId,
-      addresses,
-      featureLevel: ownFeatureLevel,
-    });
+    await first.group.propose({ kind: "announce_member", nodeId, addresses, featureLevel: 19 });
     fatal = [];
     faults = () => ({});
     keep = 2;
