@@ -1,8 +1,9 @@
-// Runs the bundled command line in the test's process. Each run gets new instances of its modules,
-// and its own `process` with an environment and standard streams, so runs can overlap.
+// Runs the bundled command line in the test's process. Each run gets new instances of the command's
+// modules, and its own `process` with an environment and standard streams, so runs can overlap.
+import { AsyncLocalStorage } from "node:async_hooks";
 import childProcess, { type SpawnOptions } from "node:child_process";
 import { EventEmitter } from "node:events";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
@@ -16,6 +17,18 @@ const plainRequire = createRequire(`${folder}/`);
 const compiled = new Map<string, ReturnType<typeof compileFunction>>();
 
 type OwnProcess = ReturnType<typeof newProcess>;
+
+/**
+ * The client library serves many clients in one process, so all runs share its chunks. Loading them
+ * anew would take most of a run's time. Their `process` is that of the run which calls them.
+ */
+const libraryChunks = chunksOfLibrary();
+const running = new AsyncLocalStorage<OwnProcess>();
+const requireLibrary = requireWith(
+  new Proxy({} as OwnProcess, {
+    get: (_target, name): unknown => Reflect.get(running.getStore() ?? process, name),
+  }),
+);
 
 export async function runInProcess(
   args: readonly string[],
@@ -31,8 +44,10 @@ export async function runInProcess(
   if (typeof stdin === "string" || Buffer.isBuffer(stdin)) own.stdin.end(stdin);
   else answerPrompts(own, [...stdin]);
   const output = Promise.all([buffer(own.stdout), buffer(own.stderr)]);
-  const program = requireWith(own)("./cli.program.cjs") as { runProgram: typeof runProgram };
-  const exitCode = await program.runProgram(args);
+  const exitCode = await running.run(own, () => {
+    const program = requireWith(own)("./cli.program.cjs") as { runProgram: typeof runProgram };
+    return program.runProgram(args);
+  });
   await Promise.all(own.children);
   own.stdout.end();
   own.stderr.end();
@@ -66,6 +81,16 @@ function newProcess(env: NodeJS.ProcessEnv) {
   );
 }
 
+function chunksOfLibrary(): ReadonlySet<string> {
+  const entries = readdirSync(folder).filter((name) => /^client-[\w-]{8}\.cjs$/.test(name));
+  const names = new Set(entries.map((name) => `./${name}`));
+  for (const name of names) {
+    const code = readFileSync(join(folder, name), "utf8");
+    for (const [, other = ""] of code.matchAll(/require\("(\.\/[^"]+)"\)/g)) names.add(other);
+  }
+  return names;
+}
+
 function requireWith(own: OwnProcess): (name: string) => unknown {
   const modules = new Map<string, { exports: object }>([
     ["process", { exports: own }],
@@ -75,6 +100,7 @@ function requireWith(own: OwnProcess): (name: string) => unknown {
     const known = modules.get(name.replace("node:", ""));
     if (known !== undefined) return known.exports;
     if (!name.endsWith(".cjs")) return plainRequire(name);
+    if (load !== requireLibrary && libraryChunks.has(name)) return requireLibrary(name);
     const [filename, module] = [join(folder, name), { exports: {} }];
     const scope = {
       module,
