@@ -1,20 +1,18 @@
 // The test commands. Mocha schedules the test files; this file starts it, and adds up the counts.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, watch } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { createInterface } from "node:readline";
 import { generate, install, runNode, setUp } from "./setup.mjs";
 import { belongingTo, budgetSeconds, secondsOf, select } from "./slow-selection.mjs";
 import { runStaticChecks } from "./static-checks.mjs";
-import { checkBudget, preparation } from "./test-budget.mjs";
 import {
   headCommit,
   landingFiles,
   recordTimes,
   slowFiles,
   tiers,
-  times,
   uncommittedChanges,
 } from "./test-files.mjs";
 
@@ -36,28 +34,15 @@ const inParallel = ["--parallel", "--jobs", String(jobs)];
  * @param {string[]} args
  */
 export async function testFirstTier(args) {
-  if (args.includes("--record") && args.length > 1) return rejectRecording();
-  const isFreshClone = !existsSync("node_modules");
   if (setUp() !== 0) return conclude([{ name: "build", failures: 1 }]);
   if (args.join() === "--coverage") return measureCoverage();
-  if (args.some((arg) => arg !== "--record")) {
+  if (args.length > 0) {
     const files = args.some((arg) => arg.endsWith(".ts")) ? [] : tiers().all;
     return conclude([await runMocha("tests", [...args, ...files])]);
   }
-  if (isFreshClone && args.includes("--record")) recordTimes({ [preparation]: process.uptime() });
   const rules = ["--forbid-pending", "--require", "./scripts/only-node.cjs"];
-  const tests = await runMocha(
-    "tests",
-    [...inParallel, ...rules, ...args, ...tiers().first],
-    "progress",
-  );
+  const tests = await runMocha("tests", [...inParallel, ...rules, ...tiers().first], "progress");
   return conclude([tests]);
-}
-
-function budget() {
-  const result = checkBudget(tiers(), times);
-  console.log(`${result.failures ? "✗" : "✓"} ${result.name}`);
-  return result;
 }
 
 /**
@@ -68,18 +53,16 @@ function budget() {
 export async function testSecondTier(args) {
   const parts = { "--ci": filesOfCi, "--changed": changedFiles };
   const options = args.filter((arg) => !Object.hasOwn(parts, arg));
-  if (options.includes("--record") && options.length > 1) return rejectRecording();
+  if (options.includes("--record") && options.length > 1) {
+    console.error("--record needs the time of whole files, so leave out the other options.");
+    return 2;
+  }
   if (setUp() !== 0) return conclude([{ name: "build", failures: 1 }]);
   const named = Object.entries(parts).filter(([flag]) => args.includes(flag));
   const chosen = named.flatMap(([, choose]) => choose()).map(({ path }) => path);
   const files = tiers().second.filter((path) => named.length === 0 || chosen.includes(path));
   if (files.length === 0) return conclude([]);
   return conclude([await runMocha("slow tests", [...inParallel, ...options, ...files])]);
-}
-
-function rejectRecording() {
-  console.error("--record needs the time of whole files, so leave out the other options.");
-  return 2;
 }
 
 function filesOfCi() {
@@ -125,67 +108,25 @@ async function measureCoverage() {
 }
 
 /**
- * `npm run test:fast`: the unit tests.
- *
- * @param {string[]} args
- */
-export function testFast(args) {
-  if (setUp() !== 0) return 1;
-  const files = tiers().fast;
-  const options = [...inParallel, "--reporter", "dot"];
-  return runNode([mocha, ...options, ...files, ...args]);
-}
-
-/**
- * `npm run test:file PATH… [-- --watch | --record] [mocha's flags]`, without a type check.
+ * `npm run test:file PATH… [-- --watch] [mocha's flags]`, without a type check.
  * Mocha builds what the tests need (build-on-demand.mjs).
  *
  * @param {string[]} args
  */
-export async function testFiles(args) {
+export function testFiles(args) {
   if (!args.some((arg) => arg.endsWith(".ts"))) {
     console.error("Name a test file, such as: npm run test:file test/core/raft/election.test.ts");
     return 2;
   }
-  if (args.includes("--record")) {
-    if (args.some((arg) => arg.startsWith("-") && arg !== "--record")) return rejectRecording();
-    return setUp() || conclude([await runMocha("tests", args)]);
-  }
-  const mochaArgs = args.filter((arg) => arg !== "--watch");
-  if (args.includes("--watch")) return watchFiles(mochaArgs);
-  return install() || runNode([mocha, ...mochaArgs]);
+  // Mocha's own watch mode cannot reload ES modules.
+  const watched = args.includes("--watch") ? ["src", "test", "cluster"] : [];
+  const watching = watched.map((folder) => `--watch-path=${folder}`);
+  return install() || runNode([...watching, mocha, ...args.filter((arg) => arg !== "--watch")]);
 }
 
 /** `npm run lint`. The sources import generated types. */
 export async function lint() {
-  return install() || generate() || conclude([...(await runStaticChecks(jobs)), budget()]);
-}
-
-/**
- * Mocha's own watch mode cannot reload ES modules.
- *
- * @param {string[]} mochaArgs
- */
-function watchFiles(mochaArgs) {
-  /** @type {import("node:child_process").ChildProcess | undefined} */
-  let running;
-  /** @type {NodeJS.Timeout | undefined} */
-  let timer;
-  const restart = () => {
-    running?.kill("SIGINT");
-    running = spawn(process.execPath, ["scripts/run.mjs", "file", ...mochaArgs], {
-      stdio: "inherit",
-    });
-  };
-  for (const folder of ["src", "test", "cluster"]) {
-    watch(folder, { recursive: true }, (_, name) => {
-      if (name === null || !/\.tsx?$/.test(name) || name.startsWith("generated")) return;
-      clearTimeout(timer);
-      timer = setTimeout(restart, 100);
-    });
-  }
-  restart();
-  return 0;
+  return install() || generate() || conclude(await runStaticChecks(jobs));
 }
 
 /**

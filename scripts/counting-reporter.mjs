@@ -89,7 +89,7 @@ function listTests(/** @type {Mocha.Runner} */ runner) {
 }
 
 /**
- * The longest files run first, so lines are printed after 1, 4, 9 and so on files.
+ * Prints a line after every 50 files, and after the last.
  *
  * @param {Mocha.Runner} runner
  * @param {number} total How many files run.
@@ -99,7 +99,7 @@ function showProgress(runner, total) {
   runner.on("suite end", ({ root }) => {
     if (!root) return;
     done += 1;
-    if (done < total && !Number.isInteger(Math.sqrt(done))) return;
+    if (done < total && done % 50 !== 0) return;
     console.log(`  » ${done} of ${total} files, ${runner.stats?.passes} tests passed`);
   });
 }

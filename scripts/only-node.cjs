@@ -8,8 +8,7 @@ function requireAvailable(/** @type {string} */ program) {
   if ([process.execPath, "sh", "/bin/sh"].includes(program)) return;
   throw new Error(
     `The first tier needs only Node.js, but this test starts ${program}. ` +
-      'Add its file to "everyLanding" in test/suites.json, as "base/name.test" for ' +
-      "test/base/name.test.ts. CI and npm run test:slow then run it.",
+      "Name its file NAME.slow.test.ts, which puts it into the second tier.",
   );
 }
 

@@ -32,7 +32,6 @@ const campaigns = {
 const clusterProgram = "dist/cluster/local/command-main.js";
 const checks = () => import("./check.mjs");
 const wantsHelp = args.includes("--help");
-const recordHelp = "  --record   write the files' times to test/times.json, if all tests pass";
 
 /** @type {Record<string, () => number | Promise<number>>} Each returns the exit code. */
 const commands = {
@@ -48,37 +47,29 @@ const commands = {
   status: () => setUpIfMissing(clusterProgram) || runClusterProgram(),
   test: withHelp(
     async () => (await checks()).testFirstTier(args),
-    "npm test -- [--record | --coverage | mocha's options]",
-    `Runs the first tier of tests. --coverage and --grep TEXT use both tiers.
-
-${recordHelp}`,
+    "npm test -- [--coverage | mocha's options]",
+    "Runs the first tier of tests. --coverage and --grep TEXT use both tiers.",
   ),
   slow: withHelp(
     async () => (await checks()).testSecondTier(args),
     "npm run test:slow -- [--ci | --changed] [--record] [mocha's options]",
-    `Runs the second tier: every test that npm test leaves out.
+    `Runs the second tier: the files named *.slow.test.ts.
 
   --ci       only the files that CI runs for this commit
   --changed  only the files that belong to recent commits and to uncommitted changes
-${recordHelp}`,
-  ),
-  fast: withHelp(
-    async () => (await checks()).testFast(args),
-    "npm run test:fast -- [mocha's options]",
-    "Runs the unit tests of both tiers. A few need the programs that .ci/run installs.",
+  --record   write the files' times to test/times.json, if all tests pass`,
   ),
   file: withHelp(
     async () => (await checks()).testFiles(args),
-    "npm run test:file -- FILE... [--watch | --record] [mocha's options]",
+    "npm run test:file -- FILE... [--watch] [mocha's options]",
     `Runs test files, such as test/core/raft/election.test.ts.
 
-  --watch    repeat them after every edit
-${recordHelp}`,
+  --watch    repeat them after every edit`,
   ),
   lint: withHelp(
     async () => (await checks()).lint(),
     "npm run lint",
-    "Runs the static checks: types, format, lint rules, unused code, protos and the budget of npm test.",
+    "Runs the static checks: types, format, lint rules, unused code and protos.",
   ),
   campaign: runCampaign,
 };

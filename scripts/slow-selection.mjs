@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 
 /**
  * @typedef {object} SlowFile
- * @property {string} path Such as test/system/leases.test.ts.
+ * @property {string} path Such as test/system/leases.slow.test.ts.
  * @property {number} seconds Its recorded time.
  * @property {boolean} isAlwaysRun
  * @property {string[]} covers The prefixes of the paths that it belongs to.

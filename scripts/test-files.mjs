@@ -1,36 +1,34 @@
 // What the repository says of its test files: their tiers, their recorded times, what each one
 // belongs to, and what recent commits changed. A file is named by its source, from `test/` on.
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { posix } from "node:path";
-import { preparation } from "./test-budget.mjs";
 
 /** About as many as one submitted change has. */
 const recentCommits = 20;
+/** What a file of the second tier counts for until its time is recorded. */
+const assumedSeconds = 60;
 
 /** @type {typeof import("../test/suites.json")} */
 const suites = JSON.parse(readFileSync("test/suites.json", "utf8"));
 /** @type {Record<string, number>} */
-export const times = JSON.parse(readFileSync("test/times.json", "utf8"));
+const times = JSON.parse(readFileSync("test/times.json", "utf8"));
 
 /** @type {(prefixes: string[], path: string) => boolean} */
 const isIn = (prefixes, path) => prefixes.some((prefix) => path.startsWith(`test/${prefix}`));
-const isOfEveryLanding = (/** @type {string} */ path) => isIn(suites.everyLanding, path);
 const isSlow = (/** @type {string} */ path) =>
-  isOfEveryLanding(path) || isIn(Object.keys(suites.slow), path);
+  path.endsWith(".slow.test.ts") ||
+  isIn([...suites.everyLanding, ...Object.keys(suites.slow)], path);
+const secondsOf = (/** @type {string} */ path) => times[path] ?? assumedSeconds;
+const isOfEveryLanding = (/** @type {string} */ path) =>
+  isIn(suites.everyLanding, path) || !isIn(Object.keys(suites.slow), path);
 
-/** Whether it is in a folder that `npm run test:fast` runs. */
-const isUnit = (/** @type {string} */ path) => isIn(suites.fast, path);
-
-/** Each test file once. The longest come first, so that no core idles at the end. */
+/** Each test file once. The longest slow files come first, so that no core idles at the end. */
 export function tiers() {
-  const all = readdirSync("test", { recursive: true, encoding: "utf8" })
-    .filter((name) => name.endsWith(".test.ts"))
-    .map((name) => `test/${name}`)
-    .sort((one, other) => (times[other] ?? 0) - (times[one] ?? 0) || one.localeCompare(other));
-  const first = all.filter((path) => !isSlow(path));
-  const fast = all.filter((path) => isUnit(path) && !isIn(Object.keys(suites.slow), path));
-  return { all, first, second: all.filter(isSlow), fast };
+  const files = globSync("test/**/*.test.ts").sort();
+  const first = files.filter((path) => !isSlow(path));
+  const second = files.filter(isSlow).sort((one, other) => secondsOf(other) - secondsOf(one));
+  return { all: [...second, ...first], first, second };
 }
 
 /** The files of the second tier from which CI selects. */
@@ -47,7 +45,7 @@ export function landingFiles() {
 function described(/** @type {string[]} */ files) {
   return files.map((path) => ({
     path,
-    seconds: times[path] ?? 0,
+    seconds: secondsOf(path),
     isAlwaysRun: isIn(suites.always, path),
     covers: [
       ...Object.entries(suites.slow).flatMap(([prefix, paths]) =>
@@ -104,7 +102,9 @@ function git(...args) {
  */
 export function recordTimes(measured) {
   for (const [name, seconds] of Object.entries(measured)) times[name] = Number(seconds.toFixed(2));
-  const entries = [preparation, ...tiers().all.sort()].map((name) => [name, times[name]]);
+  const entries = tiers()
+    .second.sort()
+    .map((name) => [name, times[name]]);
   writeFileSync("test/times.json", `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
   console.log("Updated test/times.json.");
 }

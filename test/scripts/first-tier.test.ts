@@ -9,7 +9,6 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 
-const preparation = "installation and build";
 const tools = [
   "oxlint/bin/oxlint",
   "typescript-native/bin/tsc",
@@ -26,17 +25,14 @@ const job = `import("node:fs").then(async (fs) => {
 
 describe("npm test", () => {
   let project: string;
-  let times: Record<string, number>;
 
   function write(path: string, content: string): void {
     mkdirSync(dirname(join(project, path)), { recursive: true });
     writeFileSync(join(project, path), content);
   }
 
-  function add(name: string, test: string, seconds?: number): void {
+  function add(name: string, test: string): void {
     write(`test/${name}.test.ts`, test);
-    if (seconds !== undefined) times[`test/${name}.test.ts`] = seconds;
-    write("test/times.json", JSON.stringify(times));
   }
 
   function run(exitCode: number, line = "test"): string {
@@ -65,14 +61,15 @@ describe("npm test", () => {
     write("node_modules/wireit/bin/wireit.js", "");
     symlinkSync(join(packageFolder(), "node_modules/mocha"), join(project, "node_modules/mocha"));
     for (const path of ["", "node_modules/."]) write(`${path}package-lock.json`, '{"packages":{}}');
-    const suites = { slow: { slow: [] }, everyLanding: ["landing"], always: [], fast: [] };
+    const suites = { slow: { selected: [], deleted: [] }, everyLanding: [], always: [] };
     write("test/suites.json", JSON.stringify(suites));
-    times = { [preparation]: 25 };
+    const times = { "test/selected.slow.test.ts": 1_680, "test/deleted.slow.test.ts": 1 };
+    write("test/times.json", JSON.stringify(times));
     for (const name of ["a", "b", "c"]) {
-      add(name, `it("passes", () => { console.log("chatter"); return ${job}; });`, 60);
+      add(name, `it("passes", () => { console.log("chatter"); return ${job}; });`);
     }
-    add("slow", 'it("is selected", () => {});', 1_680);
-    add("landing", 'it("precedes a landing", () => {});', 500);
+    add("selected.slow", 'it("is selected", () => {});');
+    add("unlisted.slow", 'it("precedes a landing", () => {});');
   });
 
   afterEach(() => {
@@ -87,8 +84,8 @@ describe("npm test", () => {
     assertJobs(3);
   });
 
-  it("leaves the static checks and the budget to npm run lint, which runs no test", () => {
-    assert.match(run(0, "lint"), /115 of 120 s[^]*\n7 passed, 0 failed\n$/);
+  it("leaves the static checks to npm run lint, which runs no test", () => {
+    assert.match(run(0, "lint"), /\n6 passed, 0 failed\n$/);
     assertJobs(6);
   });
 
@@ -96,14 +93,14 @@ describe("npm test", () => {
     const check = `console.log("x".repeat(100_000) + "check's end"); process.exitCode = 1;`;
     write("scripts/check-protos.mjs", check);
 
-    assert.match(run(1, "lint"), /check's end[^]*\n6 passed, 1 failed\n$/);
+    assert.match(run(1, "lint"), /check's end[^]*\n5 passed, 1 failed\n$/);
   });
 
   it("prints a failure whole, with its cause and the test's own output", () => {
     const long = '"x".repeat(100_000)';
     const error = `new Error(${long} + "test's end", { cause: new Error("the cause") })`;
-    add("d", `before(() => { console.log("seed 7"); throw ${error}; }); it("a", () => {});`, 1);
-    add("crash", 'it("a", () => process.kill(process.pid, "SIGKILL"));', 1);
+    add("d", `before(() => { console.log("seed 7"); throw ${error}; }); it("a", () => {});`);
+    add("crash", 'it("a", () => process.kill(process.pid, "SIGKILL"));');
 
     const printed = run(1);
 
@@ -119,26 +116,25 @@ describe("npm test", () => {
   });
 
   it("fails a test that is skipped, or that starts an installed program", () => {
-    add("d", 'it("skips", function () { this.skip(); });', 1);
+    add("d", 'it("skips", function () { this.skip(); });');
     for (const method of ["exec", "execSync", "execFile", "spawnSync", "execFileSync"]) {
-      add(method, `it("starts", () => { require("child_process").${method}("true"); });`, 1);
+      add(method, `it("starts", () => { require("child_process").${method}("true"); });`);
     }
 
-    assert.match(run(1), /this test starts true\. Add its file[^]*3 passed, 6 failed\n$/);
+    assert.match(run(1), /this test starts true\. Name its file[^]*3 passed, 6 failed\n$/);
   });
 
-  it("names the command that records a new file, which then counts toward the budget", () => {
-    add("d", 'it("is new", () => {});');
+  it("records the times of the slow files that exist, and of no other", () => {
+    run(0, "slow --record");
 
-    const [, args] = /npm run test:file -- (.*)/.exec(run(1, "lint")) ?? [];
-    run(0, `file ${args}`);
-    run(0, "lint");
-
-    add("d", "", 12);
-    assert.match(run(1, "lint"), /The first tier is 1 s over its budget/);
+    const times = JSON.parse(readFileSync(join(project, "test/times.json"), "utf8")) as object;
+    assert.deepEqual(Object.keys(times), [
+      "test/selected.slow.test.ts",
+      "test/unlisted.slow.test.ts",
+    ]);
   });
 
-  it("leaves CI the files of every landing, beside a selection that fills its own budget", () => {
+  it("leaves CI each slow file that is not listed, beside a selection that fills its own budget", () => {
     const git = (line: string) => spawnSync("git", line.split(" "), { cwd: project });
     git("init");
     git("-c user.name=test -c user.email=test@example.com commit --allow-empty --no-gpg-sign -m a");

@@ -216,7 +216,7 @@ describe("run.mjs", () => {
     assert.equal(
       stderr,
       'There is no command "begin". There are: ' +
-        "setup, package, start, stop, status, test, slow, fast, file, lint, campaign, bench, docs, long, check-history.\n",
+        "setup, package, start, stop, status, test, slow, file, lint, campaign, bench, docs, long, check-history.\n",
     );
   });
 

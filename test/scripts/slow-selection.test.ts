@@ -63,8 +63,8 @@ describe("the selection of the second tier", () => {
     );
   });
 
-  it("always has the README, the stored data, and the upgrade from the latest release only", () => {
-    const upgrades = Object.keys(releases).map((version) => `test/release/from-${version}.test.ts`);
+  it("always has the README, the stored data, and the upgrade from the latest release", () => {
+    const latest = Object.keys(releases).at(-1) ?? "";
 
     const { always } = select(files, { position: 1, changes: everything });
 
@@ -72,9 +72,8 @@ describe("the selection of the second tier", () => {
       "test/front-door/readme.test.ts",
       "test/release/fixture-with-standby.test.ts",
       "test/release/fixture.test.ts",
-      upgrades.at(-1),
+      `test/release/from-${latest}.test.ts`,
     ]);
-    assert.ok(upgrades.every((path) => everything.includes(path)));
   });
 
   it("runs what belongs to a change before the rotation, and the closest files first", () => {
@@ -97,7 +96,7 @@ describe("a file of the second tier", () => {
     assert.deepEqual(filesOf("docs/operate/sites.md"), ["test/system/three-sites.test.ts"]);
     assert.deepEqual(filesOf("cluster/proxies/nginx.conf"), proxy);
     // Through rolling-upgrade.ts.
-    assert.ok(filesOf("test/release/observations.ts").includes("test/release/from-0.1.0.test.ts"));
+    assert.ok(filesOf("test/release/observations.ts").includes("test/release/from-0.9.0.test.ts"));
     assert.deepEqual(filesOf("LICENSE"), []);
   });
 });

@@ -13,62 +13,29 @@ const sources = readdirSync(folder, { recursive: true, encoding: "utf8" }).filte
 );
 const testFiles = sources.filter((name) => name.endsWith(".test.ts"));
 
-const { slow, ...lists } = JSON.parse(read("suites.json")) as Record<string, string[]> & {
-  slow: Record<string, string[]>;
-};
-const times = JSON.parse(read("times.json")) as Record<string, number>;
-
 describe("the tiers of tests", () => {
-  it("have each test file exactly once, the longest first", () => {
+  it("have each test file exactly once", () => {
     const { first, second } = script.tiers();
 
     assert.deepEqual([...first, ...second].sort(), testFiles.map((name) => `test/${name}`).sort());
-    for (const tier of [first, second]) {
-      const seconds = tier.map((path) => times[path] ?? 0);
-      assert.notEqual(seconds[0], 0);
-      assert.deepEqual(
-        seconds,
-        seconds.toSorted((one, other) => other - one),
-      );
-    }
   });
 
-  it("are chosen by prefixes in test/suites.json that each match a file", () => {
-    const prefixes = [...Object.keys(slow), ...Object.values(lists).flat()];
-    const isUnused = (prefix: string) => !testFiles.some((name) => name.startsWith(prefix));
+  it("start the slow files from which CI selects with the longest", () => {
+    const seconds = script.slowFiles().map((file) => file.seconds);
 
-    assert.deepEqual(prefixes.filter(isUnused), []);
-  });
-
-  it("name sources that exist for each file from which CI selects", () => {
-    const isUnused = (prefix: string) => {
-      const [, parent = "", start = ""] = /^(.*\/)?(.*)$/.exec(prefix) ?? [];
-      return !readdirSync(join(packageFolder(), parent)).some((name) => name.startsWith(start));
-    };
-    const hasNone = (file: string) =>
-      Object.entries(slow).every(
-        ([prefix, own]) => !file.startsWith(`test/${prefix}`) || own.length === 0,
-      );
-
-    assert.deepEqual(Object.values(slow).flat().filter(isUnused), []);
     assert.deepEqual(
-      script
-        .slowFiles()
-        .map(({ path }) => path)
-        .filter(hasNone),
-      [],
+      seconds,
+      seconds.toSorted((one, other) => other - one),
     );
   });
 
   it("record no times from a part of a file's tests", () => {
-    for (const tier of [["test"], ["slow"], ["file", "test/scripts/tiers.test.ts"]]) {
-      const args = ["scripts/run.mjs", ...tier, "--record", "--grep", "no such test"];
+    const args = ["scripts/run.mjs", "slow", "--record", "--grep", "no such test"];
 
-      const { status, stderr } = spawnSync(process.execPath, args, { cwd: packageFolder() });
+    const { status, stderr } = spawnSync(process.execPath, args, { cwd: packageFolder() });
 
-      assert.equal(status, 2);
-      assert.match(String(stderr), /^--record needs the time of whole files/);
-    }
+    assert.equal(status, 2);
+    assert.match(String(stderr), /^--record needs the time of whole files/);
   });
 
   it("miss no suite in a file with another name", () => {
