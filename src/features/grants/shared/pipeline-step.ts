@@ -67,7 +67,7 @@ export function toGitHubWorkflow(server: Server, folder: string, trust?: Trust):
     ...(environment === undefined ? [] : [`    environment: ${environment}`]),
     ...(variables.length === 0 ? [] : [`    env: { ${variables.join(", ")} }`]),
     "    steps:",
-    "      - uses: actions/checkout@v5",
+    "      - uses: actions/checkout@v7",
     ...formatScript("      - run:", setUp),
     ...formatScript("      - run:", [commandLine("run", "./deploy.sh", { environment: folder })]),
     ...(trust ? [] : ['        env: { HOLDFAST_TOKEN: "${{ secrets.HOLDFAST_TOKEN }}" }']),
