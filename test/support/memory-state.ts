@@ -178,8 +178,9 @@ export class MemoryState implements QueryView {
 
   records({ table, prefix, after, limit }: RecordRange): Promise<readonly FoundRecord[]> {
     const start = recordKey({ table, id: "" });
+    const wanted = `${start}${prefix}`;
     const found = [...this.#records]
-      .filter(([key]) => key.startsWith(`${start}${prefix}`))
+      .filter(([key]) => key.startsWith(wanted))
       .map(([key, record]) => ({ id: key.slice(start.length), ...record }))
       .filter(({ id }) => after === undefined || Buffer.compare(utf8(id), utf8(after)) > 0)
       .sort((one, other) => Buffer.compare(utf8(one.id), utf8(other.id)));

@@ -1,5 +1,5 @@
 // Chance that repeats itself: the same seed draws the same bytes, numbers and UUIDs.
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import type { Entropy } from "../../src/base/entropy.ts";
 
 /** Draws SHA-256 of the seed and a counter. For tests and fixtures; anybody can predict it. */
@@ -8,9 +8,7 @@ export function numberedEntropy(seed: string): Entropy {
   const bytes = (count: number): Uint8Array => {
     const drawn = new Uint8Array(count);
     for (let at = 0; at < count; at += 32) {
-      const digest = createHash("sha256")
-        .update(`${seed}/${String(block)}`)
-        .digest();
+      const digest = hash("sha256", `${seed}/${String(block)}`, "buffer");
       drawn.set(digest.subarray(0, Math.min(32, count - at)), at);
       block += 1;
     }
