@@ -4,8 +4,8 @@ import type { Denial } from "../contract/errors/access.ts";
 import type { RefusalCode } from "../contract/errors/errors.ts";
 import { google } from "../generated/rpc-status.js";
 
-/** The server's error codes, and two for failures without a response from Holdfast. */
-export type CallErrorCode = RefusalCode | "unreachable" | "internal_error";
+/** The server's error codes, and those that the client makes itself. */
+export type CallErrorCode = RefusalCode | "unreachable" | "internal_error" | "server_too_old";
 
 export interface CallErrorFacts {
   readonly code: CallErrorCode;

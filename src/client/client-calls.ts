@@ -14,6 +14,7 @@ import { operations, type CallName, type StreamName } from "../contract/operatio
 import {
   messageShapes,
   type StatusResponse,
+  type WatchRequest,
   type WatchResponse,
   type WhoAmIResponse,
 } from "../generated/public-contract.ts";
@@ -30,6 +31,7 @@ import { LeaderSearch, Routes, type ReadRouting } from "./routes.ts";
 import { NodeConnection, type EncodedCall, type UnaryResult } from "./node-connection.ts";
 import { NodeSurvey } from "./node-survey.ts";
 import { readRegionCas, storeRegionCas } from "./region-cas.ts";
+import { chooseCheckTime, isSupported, mayComeFromAge, serverTooOld } from "./server-release.ts";
 import { watchSecrets, type WatchedNode, type WatchOptions } from "./watch.ts";
 import { environmentMetadata } from "../contract/environment-metadata.ts";
 
@@ -113,6 +115,8 @@ type Failed =
 
 type Attempt<Reply = object> = Responded<Reply> | Failed;
 
+type Success = Extract<UnaryResult, { readonly ok: true }>;
+
 /** The failed attempts of one call. */
 interface FailureCounts {
   readonly all: number;
@@ -145,6 +149,7 @@ export class ClientCalls {
   readonly #leaderSearch: LeaderSearch<NodeConnection>;
   readonly #connections: readonly NodeConnection[];
   readonly #checks = new Map<NodeConnection, Promise<boolean>>();
+  readonly #releaseChecks = new Map<string, Promise<Failed | undefined>>();
   readonly #closing = new AbortController();
   /** Of the CAs that this client last stored, or found stored. */
   #caDigest: string | undefined;
@@ -240,8 +245,7 @@ export class ClientCalls {
         endpoint: node.endpoint,
         isReady: (timeoutMs) => node.isReady(timeoutMs),
         explain: (timeoutMs) => node.explain(timeoutMs),
-        watch: (request, signal) =>
-          this.#unlessSilent(node, watchAt(node, this.#encode("Watch", request, choice), signal)),
+        watch: (request, signal) => this.#watchAt(node, request, choice, signal),
       }),
     );
     const ends = [this.#closing.signal, options.signal].filter((end) => end !== undefined);
@@ -253,24 +257,88 @@ export class ClientCalls {
     for (const connection of this.#connections) connection.close();
   }
 
-  async *#unlessSilent<Item>(
+  async *#watchAt(
     node: NodeConnection,
-    stream: AsyncGenerator<Item>,
-  ): AsyncGenerator<Item> {
+    request: WatchRequest,
+    choice: HoldChoice,
+    signal: AbortSignal,
+  ): AsyncGenerator<WatchResponse> {
+    const failed = await this.#connectChecked(node, choice);
+    if (failed !== undefined) throw await errorOf(failed);
+    if (signal.aborted) return;
+    const stream = node.stream(this.#encode("Watch", request, choice), signal);
     const first = await this.#survey.unlessSilent(node, stream.next());
     if (first === undefined) throw unreachable(node.endpoint, "no response");
     if (first.done === true) return;
-    yield first.value;
-    yield* stream;
+    yield decode("Watch", first.value);
+    for await (const message of stream) yield decode("Watch", message);
   }
 
   async #attempt(call: LogicalCall, end: number): Promise<Attempt> {
     await this.#survey.refresh(this.#settings.deadlineMs / 3);
     const node = this.#routes.choose(call.repeatability === "read" ? "read" : "write");
-    if (!(await node.isReady(Math.min(connectMs, this.#leftMs(end))))) {
-      this.#routes.failed(node);
-      return { kind: "unreachable", node };
+    const checkTime = chooseCheckTime(call.method, call.repeatability);
+    const obstacle = await (checkTime === "before"
+      ? this.#connectChecked(node, call, end)
+      : this.#connect(node, end));
+    if (obstacle !== undefined) return obstacle;
+    const result = await this.#exchange(node, call, end);
+    const isDoubtful = checkTime === "after" && !node.isSupported;
+    if (result.kind === "reply") {
+      const failed = isDoubtful ? await this.#checkRelease(node, call, end) : undefined;
+      return failed ?? { kind: "reply", reply: await this.#accept(node, call, result.reply) };
     }
+    if (!isDoubtful || result.kind !== "failure" || !mayComeFromAge(result.error)) return result;
+    return (await this.#checkRelease(node, call, end)) ?? result;
+  }
+
+  async #connect(node: NodeConnection, end: number): Promise<Failed | undefined> {
+    if (await node.isReady(Math.min(connectMs, this.#leftMs(end)))) return undefined;
+    this.#routes.failed(node);
+    return { kind: "unreachable", node };
+  }
+
+  /** Connects again after a check, because the connection may have ended meanwhile. */
+  async #connectChecked(
+    node: NodeConnection,
+    choice: HoldChoice,
+    end: number = this.#world.clock.monotonicMs() + this.#settings.deadlineMs,
+  ): Promise<Failed | undefined> {
+    let failed = await this.#connect(node, end);
+    while (failed === undefined && !node.isSupported) {
+      failed = (await this.#checkRelease(node, choice, end)) ?? (await this.#connect(node, end));
+    }
+    return failed;
+  }
+
+  /** Fails unless the node's status shows a supported region. Concurrent calls share a request. */
+  #checkRelease(
+    node: NodeConnection,
+    { unlessOnHold = false }: HoldChoice,
+    end: number,
+  ): Promise<Failed | undefined> {
+    const check = async (): Promise<Failed | undefined> => {
+      const call = { method: "Status", request: {}, repeatability: "read", unlessOnHold } as const;
+      const result = (await this.#connect(node, end)) ?? (await this.#exchange(node, call, end));
+      if (result.kind !== "reply") return result;
+      node.isSupported ||= isSupported(decode("Status", result.reply.reply) as StatusResponse);
+      if (node.isSupported) return undefined;
+      return {
+        kind: "failure",
+        error: serverTooOld(node.endpoint),
+        again: "give_up",
+        node: "fine",
+      };
+    };
+    const key = `${node.endpoint} ${unlessOnHold}`;
+    const checking =
+      this.#releaseChecks.get(key) ?? check().finally(() => this.#releaseChecks.delete(key));
+    this.#releaseChecks.set(key, checking);
+    return checking;
+  }
+
+  /** Sends the call to a node that is connected. */
+  async #exchange(node: NodeConnection, call: LogicalCall, end: number): Promise<Attempt<Success>> {
     const leaving = mayQueue(call) ? new AbortController() : undefined;
     const sent = this.#send(node, call, this.#leftMs(end), leaving);
     let result = await this.#survey.unlessSilent(node, sent);
@@ -283,24 +351,26 @@ export class ClientCalls {
     }
     if (result.ok) {
       this.#routes.answered(node);
-      const file = this.#settings.regionCasFile;
-      // A region on hold may have been restored with the CA of one that was stolen since.
-      if (file !== undefined && !result.isOnHold) {
-        await this.#refreshCas(node, file, result.caDigest);
-      }
-      const { endpoint } = node;
-      let note: AnswerNote = { method: call.method, endpoint, index: result.index };
-      if (result.isUnconfirmed) note = { ...note, unconfirmed: true };
-      if (result.tokenExpiry !== "") {
-        note = { ...note, tokenExpiresAt: Date.parse(result.tokenExpiry) };
-      }
-      this.#settings.onAnswer?.(result.isOnHold ? { ...note, onHold: true } : note);
-      return { kind: "reply", reply: decode(call.method, result.reply) };
+      return { kind: "reply", reply: result };
     }
     const failure = failureOf(result.error, call.repeatability);
     if (failure.node === "doubtful") this.#routes.failed(node);
     else this.#routes.answered(node);
     return { kind: "failure", ...failure };
+  }
+
+  /** Acts on the trailers of a response, and decodes it. */
+  async #accept(node: NodeConnection, { method }: LogicalCall, result: Success): Promise<object> {
+    const file = this.#settings.regionCasFile;
+    // A region on hold may have been restored with the CA of one that was stolen since.
+    if (file !== undefined && !result.isOnHold) await this.#refreshCas(node, file, result.caDigest);
+    let note: AnswerNote = { method, endpoint: node.endpoint, index: result.index };
+    if (result.isUnconfirmed) note = { ...note, unconfirmed: true };
+    if (result.tokenExpiry !== "") {
+      note = { ...note, tokenExpiresAt: Date.parse(result.tokenExpiry) };
+    }
+    this.#settings.onAnswer?.(result.isOnHold ? { ...note, onHold: true } : note);
+    return decode(method, result.reply);
   }
 
   /**
@@ -392,10 +462,8 @@ export class ClientCalls {
   async #beginStream(call: EncodedCall): Promise<Attempt<BegunStream>> {
     await this.#survey.refresh(this.#settings.deadlineMs / 3);
     const node = this.#routes.choose("read");
-    if (!(await node.isReady(connectMs))) {
-      this.#routes.failed(node);
-      return { kind: "unreachable", node };
-    }
+    const failed = await this.#connectChecked(node, {});
+    if (failed !== undefined) return failed;
     const rest = node.stream(call);
     try {
       return { kind: "reply", reply: { first: await rest.next(), rest } };
@@ -434,14 +502,6 @@ function mayQueue({ method, request, repeatability }: LogicalCall): boolean {
 
 function decode(name: CallName, message: Message): object {
   return takeFromWire(messageShapes, `${name}Response`, message);
-}
-
-async function* watchAt(
-  node: NodeConnection,
-  call: EncodedCall,
-  signal: AbortSignal,
-): AsyncGenerator<WatchResponse> {
-  for await (const message of node.stream(call, signal)) yield decode("Watch", message);
 }
 
 async function* decodedMessages(

@@ -20,6 +20,7 @@ import { isFromHoldfast } from "./call-errors.ts";
 import { placeOf } from "./endpoints.ts";
 import { withRegionCas } from "./region-cas.ts";
 import { findProxyRoute, type ProxyRoute } from "./proxy-route.ts";
+import { oldestServerLevel } from "./server-release.ts";
 
 export interface Trust {
   /** The CA bundle, in PEM. Undefined: the system's CAs. */
@@ -81,6 +82,8 @@ const wrongPorts: Readonly<Record<string, string>> = {
 
 export class NodeConnection {
   readonly endpoint: string;
+  /** Whether the server of the present connection is known to be new enough for this client. */
+  isSupported = false;
   readonly #latestCa: () => string | undefined;
   readonly #clock: Clock;
   readonly #onContact: Trust["onContact"];
@@ -123,6 +126,8 @@ export class NodeConnection {
     const channel = this.#client.getChannel();
     let state = channel.getConnectivityState(true);
     while (state !== connectivityState.READY) {
+      // After a failover or a restore, the address may lead to another release.
+      this.isSupported = false;
       this.#connectingSince ??= this.#clock.monotonicMs();
       const changed = await stateLeft(channel, state, end);
       if (!changed) {
@@ -171,6 +176,8 @@ export class NodeConnection {
       });
       // The response's metadata is in the trailers, which arrive last, with the status.
       sent.on("status", (end) => {
+        const [level] = end.metadata.get("holdfast-feature-level");
+        if (Number(level) >= oldestServerLevel) this.isSupported = true;
         const isOnHold = end.metadata.get("holdfast-on-hold").length > 0;
         const isUnconfirmed = end.metadata.get("holdfast-unconfirmed").length > 0;
         const index = indexIn(end.metadata);

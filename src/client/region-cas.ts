@@ -31,7 +31,7 @@ export function readRegionCas(file: string): RegionCas {
   };
 }
 
-/** Without `bundle`, as from a region on an earlier release, the CAs stay as they are. */
+/** Without `bundle`, the CAs stay as they are. */
 export function storeRegionCas(file: string, digest: string, bundle: string | undefined): void {
   const before = readRegionCas(file);
   const current = bundle === undefined ? before.current : certificatesIn(bundle);

@@ -4,7 +4,7 @@ import type { ServiceError } from "@grpc/grpc-js";
 import { backoffMs } from "../base/backoff.ts";
 import { later } from "../base/clock.ts";
 import type { WatchRequest, WatchResponse } from "../generated/public-contract.ts";
-import { failureOf, unreachable, type CallErrorCode, type HoldfastError } from "./call-errors.ts";
+import { failureOf, unreachable, HoldfastError, type CallErrorCode } from "./call-errors.ts";
 import type { World } from "./client-calls.ts";
 
 /** Selects the secrets to watch, and the position to resume from. */
@@ -19,7 +19,7 @@ export interface WatchedNode {
   isReady(timeoutMs: number): Promise<boolean>;
   /** Returns a human-readable reason why the node cannot be reached. */
   explain(timeoutMs: number): Promise<string>;
-  /** Yields messages until the signal aborts. Throws a `ServiceError`. */
+  /** Yields messages until the signal aborts. Throws a `ServiceError` or a `HoldfastError`. */
   watch(request: WatchRequest, signal: AbortSignal): AsyncIterable<WatchResponse>;
 }
 
@@ -150,7 +150,7 @@ async function* stream(
       received = fallSilent();
     }
   } catch (error) {
-    throw failureOf(error as ServiceError, "read").error;
+    throw error instanceof HoldfastError ? error : failureOf(error as ServiceError, "read").error;
   } finally {
     received();
     stop.removeEventListener("abort", onStop);

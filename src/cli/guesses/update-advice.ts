@@ -12,7 +12,7 @@ import { readInstalledFrom } from "../core/installed-from.ts";
 import { isLastingFile } from "../core/profiles.ts";
 
 /** The client makes these codes itself. */
-const clientCodes = ["unreachable", "internal_error"];
+const clientCodes = ["unreachable", "internal_error", "server_too_old"];
 
 interface Source {
   /** This is undefined if the server has turned its installer off. */

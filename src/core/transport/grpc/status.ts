@@ -13,9 +13,12 @@ import { google } from "../../../generated/rpc-status.js";
 import type { Entropy } from "../../../base/entropy.ts";
 import { internalError, wireStatus } from "../../api/wire-status.ts";
 import type { ApiRequest, RequestHead } from "../../api/api-request.ts";
+import { ownFeatureLevel } from "../../machine/feature-level.ts";
 import type { MoveHandling } from "../../api/misdirected-writes.ts";
 
 const detailsTrailer = "grpc-status-details-bin";
+/** With it, our library needs no call of Status to learn that this node is new enough. */
+const levelTrailer: [string, string] = ["holdfast-feature-level", String(ownFeatureLevel)];
 
 export interface FailedStatus {
   readonly code: status;
@@ -201,7 +204,7 @@ export function withDetails(bare: BareStatus, entropy: Pick<Entropy, "uuid">): B
 }
 
 function failureTrailers(failed: FailedStatus): Metadata {
-  const metadata = metadataOf([["holdfast-request-id", failed.requestId]]);
+  const metadata = metadataOf([["holdfast-request-id", failed.requestId], levelTrailer]);
   metadata.set(detailsTrailer, statusDetails(failed));
   // The manual offers these two to clients that do not decode the details.
   if (failed.refusal !== undefined) metadata.set("holdfast-refusal", failed.refusal.code);
@@ -214,7 +217,7 @@ export type Trailers = readonly (readonly [name: string, value: string])[];
 /** The trailers of a call that has succeeded. */
 export function trailersOf(request: ApiRequest): Trailers {
   const { requestId, index, denials, isOnHold, isUnconfirmed, caDigest, tokenExpiresAt } = request;
-  const trailers: [string, string][] = [["holdfast-request-id", requestId]];
+  const trailers: [string, string][] = [["holdfast-request-id", requestId], levelTrailer];
   if (index !== undefined) trailers.push(["holdfast-index", String(index)]);
   if (caDigest !== undefined) trailers.push(["holdfast-ca-digest", caDigest]);
   if (denials !== undefined) trailers.push(["holdfast-decision-id", denials.join(", ")]);
