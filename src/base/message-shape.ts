@@ -71,7 +71,7 @@ const completing: Direction = {
   made: new WeakMap(),
 };
 
-/** One of our messages, with the lists that an earlier release does not send. */
+/** One of our messages, with an empty list or map for each that it lacks. */
 export function withAllLists(shapes: MessageShapes, name: string, message: object): Message {
   return conversionOf(shapes, completing).message(name, message as Message);
 }

@@ -8,7 +8,7 @@ import type {
 export interface Stamp {
   /** The time of the last change, deletions included, in epoch milliseconds. */
   readonly changedAt: number;
-  /** The cluster that served this state. A 0.6.0 server does not name itself. */
+  /** The cluster that served this state. */
   readonly clusterId: string | undefined;
   /** The ARN suffixes of the secrets that were read, which replicas share with their primary. */
   readonly suffixes: readonly string[];

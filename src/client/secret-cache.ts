@@ -40,7 +40,7 @@ export interface SecretSource {
 
 /** The clock, randomness and timer of a cache. Tests supply their own. */
 export interface CacheWorld {
-  readonly clock: Pick<Clock, "monotonicMs"> & Partial<Clock>;
+  readonly clock: Clock;
   readonly entropy: Pick<Entropy, "below">;
   /** Ends early when `signal` aborts. */
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
@@ -434,7 +434,7 @@ export class SecretCache implements Disposable {
   }
 
   #wallTime(): number {
-    return this.#world.clock.now?.() ?? systemClock.now();
+    return this.#world.clock.now();
   }
 
   #now(): number {

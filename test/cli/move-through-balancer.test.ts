@@ -85,6 +85,7 @@ describe("a change of an environment during a move", () => {
         if (operation === "DescribeSecret" || operation === "GetSecretValue") {
           throw refuseCall("secret_not_found", {});
         }
+        if (operation === "ChangeSecrets") return { effect: { hiddenBreaks: 0 } };
         if (operation !== "GetEnvironment") return {};
         listings += 1;
         const primaryRegion = listings === 1 ? "far" : "here";

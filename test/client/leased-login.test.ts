@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import type { CacheOptions } from "../../src/client/cache-settings.ts";
-import { HoldfastClient, SecretCache } from "../../src/client/client.ts";
+import { HoldfastClient } from "../../src/client/client.ts";
 import { SeenVersions } from "../../src/client/steady-source.ts";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { leaseVersionId } from "../../src/contract/leases.ts";
@@ -150,13 +150,6 @@ describe("readers of a leased secret", () => {
 
     await assert.rejects(client.getSecretValue({ secretId: "db" }), { code: "lease_unavailable" });
     assert.equal(attempts, 3);
-  });
-
-  it("accept a clock without the time of day, as in 0.2.0", async () => {
-    using bench = await openReaders(0);
-    const world = { clock: { monotonicMs: () => 0 }, entropy: { below: () => 0 }, wait: settled };
-    using cache = new SecretCache(bench.region, { watch: "off" }, world);
-    assert.equal((await cache.get("db")).secretString, "old");
   });
 
   it("drop a login that expired while the machine was suspended", async () => {

@@ -2,7 +2,6 @@
 import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import { breakMessage } from "../../features/environments/shared/effect.ts";
-import { formatCount } from "../../features/environments/shared/effect-findings.ts";
 import { ignoreErrorCodes } from "../../features/environments/shared/read-definitions.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { splitIntoBatches, type Change, type OnProgress } from "../core/batches.ts";
@@ -23,16 +22,17 @@ interface CheckOptions {
 }
 
 export interface Checked extends Pick<Accepted, "mustResolve"> {
-  /** The effect is absent for several batches, and with a server before 0.7.0. */
+  /** The effect is absent for several batches, and while the server rebuilds its index. */
   readonly effect: BatchEffect | undefined;
-  /** These say what the effect does not: a break that it omits, or that nothing was checked. */
+  /** These say what was not checked. */
   readonly warnings?: readonly (string | undefined)[];
-  /** This is true if a person should be asked, although the effect shows no harm. */
-  readonly mustAsk?: boolean;
 }
 
 export const notCheckedTogether =
   "These changes exceed one batch, so their effect on environments is not checked as a whole. Each batch is checked when it is applied.";
+
+const notCheckedWithoutIndex =
+  "The change is not checked against environments, because the server is rebuilding its index.";
 
 /**
  * Throws what the server would throw for the changes, such as a denial. For the changes of
@@ -52,20 +52,20 @@ export async function checkChanges(
   }
   const effect = await fetchEffect(client, changes, lists);
   const isWhole = mustResolve?.length === changes.length;
-  const broken = effect && breakMessage(effect);
-  if (mustResolve !== undefined && (broken !== undefined || !hasAllBreaks(effect))) {
+  const checked = { effect, mustResolve: isWhole ? lists : undefined };
+  if (effect === undefined) return { ...checked, warnings: [notCheckedWithoutIndex] };
+  const broken = breakMessage(effect);
+  if (mustResolve !== undefined && broken !== undefined) {
     // The server's error has the type and the request ID, but names only a few environments.
     await requireResolved(client, mustResolve, lists).catch((error: unknown) => {
-      if (hasNoEnvironments(error)) return;
-      if (isWhole && isBreak(error)) error.message = broken ?? error.message;
+      if (isWhole && isBreak(error)) error.message = broken;
       throw error;
     });
   }
-  const older = await checkOnOlderServer(client, changes, lists, effect);
-  return { effect, mustResolve: isWhole ? lists : undefined, ...older };
+  return checked;
 }
 
-/** Returns undefined if the server has no effects, or is rebuilding its index. */
+/** Returns undefined if the server is rebuilding its index. */
 export async function fetchEffect(
   client: HoldfastClient,
   changes: readonly Change[],
@@ -85,27 +85,16 @@ export function isBreak(error: unknown): error is Error {
   return isCallError(error) && error.code === "environments_broken";
 }
 
-/** A region whose upgrade from 0.5.0 is unfinished rejects every request for a check. */
-function hasNoEnvironments(error: unknown): boolean {
-  return isCallError(error) && error.code === "upgrade_under_way";
-}
-
-/** A server on 0.7.0 does not look for breaks in the environments that its effect omits. */
-function hasAllBreaks(effect: BatchEffect | undefined): boolean {
-  return effect !== undefined && (effect.hiddenBreaks !== undefined || !effect.omittedEnvironments);
-}
-
 /**
  * Throws `environments_broken`, but not for a protected environment, whose breaks need an override
- * instead of --force. Returns the number of environments that the server did not check, or
- * undefined if it could check none.
+ * instead of --force.
  */
 async function requireResolved(
   client: HoldfastClient,
   changes: readonly Change[],
   lists: Lists,
-): Promise<number | undefined> {
-  if (changes.length === 0) return 0;
+): Promise<void> {
+  if (changes.length === 0) return;
   const dryRun = client.changeSecrets({
     changes,
     plainEnvironments: lists.map((folders) => ({ folders })),
@@ -113,36 +102,5 @@ async function requireResolved(
     checkEnvironments: true,
     overrideProtection: true,
   });
-  const response = await ignoreErrorCodes(["index_rebuilding"], dryRun);
-  return response && (response.hiddenEnvironments ?? 0);
-}
-
-/** This is the one fallback for servers up to 0.7.0, which do not check every environment. */
-async function checkOnOlderServer(
-  client: HoldfastClient,
-  changes: readonly Change[],
-  lists: Lists,
-  effect: BatchEffect | undefined,
-): Promise<Omit<Checked, "effect">> {
-  if (effect?.hiddenBreaks !== undefined) return {};
-  const deletes = changes.some(({ action }) => action === "delete");
-  const mustAsk = deletes && Boolean(effect?.hiddenEnvironments);
-  if (effect && (hasAllBreaks(effect) || breakMessage(effect) !== undefined)) return { mustAsk };
-  try {
-    const hidden = await requireResolved(client, changes, lists);
-    // An effect counts the hidden environments itself.
-    return { mustAsk, warnings: effect ? [] : [describeUnchecked(hidden)] };
-  } catch (error) {
-    if (hasNoEnvironments(error)) return { mustResolve: undefined };
-    if (!isBreak(error)) throw error;
-    return { mustAsk: true, warnings: [error.message] };
-  }
-}
-
-function describeUnchecked(hidden: number | undefined): string | undefined {
-  if (hidden === undefined) {
-    return "The change is not checked against environments, because the server is rebuilding its index.";
-  }
-  if (hidden === 0) return undefined;
-  return `The change is not checked against ${formatCount(hidden, "environment")} that you may not see.`;
+  await ignoreErrorCodes(["index_rebuilding"], dryRun);
 }

@@ -75,8 +75,7 @@ export async function consentTo(
   const offered = listOffers(effect, plan);
   const { questions, notes } = describeLeftovers(plan.isCreation ? effect : undefined);
   const asks = (about: readonly EffectRow[]): boolean =>
-    plan.mustConfirm === true ||
-    (mayPrompt(self) && (plan.mustAsk === true || questions.length > 0 || needsConsent(about)));
+    plan.mustConfirm === true || (mayPrompt(self) && (questions.length > 0 || needsConsent(about)));
   const findWord = (shares: readonly PossibleShare[] = []): string | undefined =>
     plan.isProposal || hasOverrideFlag(self) ? undefined : findOverrideWord(effect, { shares });
 
@@ -93,8 +92,7 @@ export async function consentTo(
   const word = findWord(shares);
   if (word !== undefined) await confirmOverride(word);
   else if (asks(left)) await confirm({}, "yes");
-  // With an older server's warning, a break is known although the effect has none.
-  const breaks = describeBreaks(left).length > 0 || plan.mustAsk === true;
+  const breaks = describeBreaks(left).length > 0;
   const writer = new Writer(client, self, { breaks, override: word !== undefined, mustResolve });
   return { shares, lines: isShown ? [] : lines, writer };
 }

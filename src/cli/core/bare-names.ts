@@ -64,7 +64,7 @@ export async function knownHolders(client: HoldfastClient): Promise<KnownHolders
 }
 
 function noneIfDenied(error: unknown): never[] {
-  if (isCallError(error) && ["access_denied", "unknown_operation"].includes(error.code)) return [];
+  if (isCallError(error) && error.code === "access_denied") return [];
   throw error;
 }
 

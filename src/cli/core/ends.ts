@@ -25,12 +25,12 @@ export function endText({ Store, Location, Region, Account, Principal }: End): s
   return oneLine(parts.filter(Boolean).join(", "));
 }
 
-/** `id` is compared with that of `aws:`: the cluster's fingerprint, or on 0.2.0 the user ID. */
+/** `id` is the cluster's fingerprint, which is compared with that of `aws:`. */
 export async function regionEnd(
   client: HoldfastClient,
   { endpoints }: ClientOptions,
 ): Promise<{ end: End; id: string | undefined }> {
-  const [{ account, arn, clusterFingerprint, userId }, { region }] = await Promise.all([
+  const [{ account, arn, clusterFingerprint }, { region }] = await Promise.all([
     client.whoAmI({}),
     client.status({}),
   ]);
@@ -40,5 +40,5 @@ export async function regionEnd(
     Region: region,
     Account: account,
   };
-  return { end: { ...end, Principal: principalIn(arn) }, id: clusterFingerprint ?? userId };
+  return { end: { ...end, Principal: principalIn(arn) }, id: clusterFingerprint };
 }

@@ -26,8 +26,6 @@ export async function partialListNotice(
     return partialNotice(where, await client.listFolder({ prefix, maxResults: 0 }));
   } catch (error) {
     if (!isCallError(error)) throw error;
-    // A release without the operation has no partial lists.
-    if (error.code === "unknown_operation") return undefined;
     const message = `It is not known whether you see all secrets in ${where}: ${error.message}`;
     return { message, advice: "", lacksGrant: false };
   }

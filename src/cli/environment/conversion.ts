@@ -26,8 +26,8 @@ type Definitions = ReadonlyMap<string, Definition>;
 export interface Application {
   readonly client: HoldfastClient;
   readonly prefix: string;
-  /** By folder. Undefined if the region runs an earlier release. */
-  readonly defined: Definitions | undefined;
+  /** By folder. */
+  readonly defined: Definitions;
   readonly self: Command;
 }
 
@@ -37,10 +37,9 @@ interface Batch extends Checked {
 
 /** A batch that the server accepts, or else a message that says why there is none. */
 export async function planDefinitions(
-  { client, defined, self }: Application,
+  { client, self }: Application,
   wanted: Definitions,
 ): Promise<Batch | string> {
-  if (defined === undefined) return "The region runs an earlier release.";
   try {
     const changes = await planFirstDefinitions(client, wanted);
     if (typeof changes === "string") return changes;
@@ -49,18 +48,6 @@ export async function planDefinitions(
     if (!isCallError(error) || isOutage(error.code)) throw error;
     return error.message;
   }
-}
-
-/** Names the linked regions that are too old for any definition, if the caller may see them. */
-export async function olderRegionWarnings(client: HoldfastClient): Promise<readonly string[]> {
-  const checks = [{ action: "holdfast:ListRegions" }];
-  if ((await client.checkPermissions({ checks })).allowed[0] !== true) return [];
-  return (await client.listRegions({})).regions
-    .filter(({ lacksEnvironments }) => lacksEnvironments === true)
-    .map(
-      ({ region }) =>
-        `Warning: Until ${region} is upgraded, it cannot serve defined environments, even after a failover.`,
-    );
 }
 
 type ChangedValue = Readonly<Record<"Environment" | "Name" | "Detail", string>>;
@@ -84,7 +71,7 @@ export async function planConversion(
       return `The last folder of ${name} would have to be ${home}. Give each application a project file of its own.`;
     }
     const include = folders.filter((each, at) => folders.lastIndexOf(each) === at).slice(0, -1);
-    const stored = defined?.get(home);
+    const stored = defined.get(home);
     if (stored && (stored.include.length > 0 || include.length === 0)) continue;
     wanted.set(home, {
       ...emptyDefinition,

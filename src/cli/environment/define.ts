@@ -28,7 +28,6 @@ import {
   emptyDefinition,
   fetchDefinitions,
 } from "../../features/environments/shared/read-definitions.ts";
-import { olderRegionWarnings } from "./conversion.ts";
 import { copyLike } from "./copy.ts";
 import { definable, viewOf } from "./definitions.ts";
 import { offerProposal, propose, sendProposal } from "./propose.ts";
@@ -48,7 +47,6 @@ import {
   adviseShare,
 } from "../changes/sharing.ts";
 import { lockedOutIn } from "../../features/environments/shared/effect.ts";
-import { lockedOutBy } from "../../features/environments/shared/locked-out.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
 import { checkChanges, type Checked } from "../changes/check.ts";
 import { setProtection } from "./protection.ts";
@@ -166,10 +164,6 @@ async function define(
   const problem = parseDefinition(home, secretString);
   if (typeof problem === "string") throw new UsageError(`Cannot define ${home}: ${problem}`);
   const isSame = before !== undefined && definitionText(before) === secretString;
-  if (!isSame && !session.isUpgraded) {
-    const message = "Nothing was changed: the region cannot define environments yet";
-    throw new CommandFailure("upgrade_under_way", message, "Upgrade all of its nodes first.");
-  }
   const shares = await sharesFor(session, wanted, options, self);
   const Shared = shares.map(({ source }) => source);
   const json = {
@@ -183,30 +177,30 @@ async function define(
   }
   const { changes, remarks, needsConsent } = await planDefinition(session, wanted);
   const { client } = session;
-  const warnings = before
-    ? []
-    : [...(await olderRegionWarnings(client)), ...(await describeExistingShares(client, home))];
+  const warnings = before ? [] : await describeExistingShares(client, home);
   const submit = async (choices: DefineOptions): Promise<Output> => {
     const checked = await check(session, changes, choices, self).catch(adviseShare(session));
     const { effect } = checked;
-    const locked = await lockOutsOf(session, wanted, { effect, shares }, self);
+    const lockedOut = effect ? lockedOutIn(effect, { shares }) : [];
+    // A person is asked about the effect anyway, after the offer of shares.
+    const needsYes = mayPrompt(self) ? shares.length > 0 : lockedOut.length > 0;
     const plan: Plan = {
       ...checked,
       changes,
       lines: [
         ...differences(before ?? emptyDefinition, wanted),
-        ...[...locked.notes, ...remarks].map(oneLine),
+        ...remarks.map(oneLine),
         ...warnings,
       ],
       verbs: before ? ["Would update", "Updated"] : ["Would create", "Created"],
-      needsConsent: needsConsent || locked.needsYes || (shares.length > 0 && mayPrompt(self)),
+      needsConsent: needsConsent || needsYes,
       shares: options.share && shares,
       isCreation: before === undefined,
     };
     const result = {
       ...json,
       Changed: !choices.propose,
-      LockedOut: locked.readers,
+      LockedOut: lockedOut,
       ...effectJson(effect),
     };
     if (!choices.propose) return { json: result, text: await apply(session, plan, choices, self) };
@@ -230,23 +224,6 @@ async function cleanUp(session: Session, wanted: Definition, self: Command): Pro
   if (hasMoreSources(before, wanted)) await offerToUnshare(session, wanted, self);
 }
 
-/** Scripts rely on the exit code, so the check of 0.6.0 decides whether one needs --yes. */
-async function lockOutsOf(
-  session: Session,
-  wanted: Definition,
-  { effect, shares = [] }: Pick<Plan, "effect" | "shares">,
-  self: Command,
-): Promise<Record<"readers" | "notes", readonly string[]> & { readonly needsYes: boolean }> {
-  const { yes, dryRun } = self.opts<DefineOptions>();
-  const found = { readers: effect ? lockedOutIn(effect, { shares }) : [], notes: [] };
-  if (shares.length > 0) return { ...found, needsYes: found.readers.length > 0 };
-  if (effect && (yes ?? dryRun ?? mayPrompt(self))) return { ...found, needsYes: false };
-  const older = await lockedOutBy(session, wanted);
-  const needsYes = older.readers.length > 0;
-  const isExplained = effect && (!needsYes || found.readers.length > 0);
-  return { ...(isExplained ? found : older), needsYes };
-}
-
 function hasMoreSources(
   one: Definition = emptyDefinition,
   { include, uses }: Definition = emptyDefinition,
@@ -267,11 +244,7 @@ async function sharesFor(
   }
   if (options.propose ?? !options.share) return [];
   const finding = sharesNeededBy(client, home, [await definitionChange(session, wanted)]);
-  const { missing, unused, isSupported } = await finding.catch(adviseShare(session));
-  if (!isSupported) {
-    const message = "Nothing was changed: the region cannot share sources yet";
-    throw new CommandFailure("upgrade_under_way", message, "Upgrade all of its nodes first.");
-  }
+  const { missing, unused } = await finding.catch(adviseShare(session));
   for (const each of unused) printWarning(`No value needs ${each}, so it is not shared.`, self);
   return requireShares(client, missing, self);
 }

@@ -4,12 +4,7 @@ import type { Command } from "commander";
 import { isOutage } from "../../client/call-errors.ts";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { lockedOutByProposal } from "../../features/environments/shared/locked-out.ts";
-import type {
-  GetProposalRequest,
-  GetProposalResponse,
-  Proposal,
-} from "../../generated/public-contract.ts";
+import type { Proposal } from "../../generated/public-contract.ts";
 import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, UsageError } from "../core/errors.ts";
 import { mayPrompt } from "../core/input.ts";
@@ -78,7 +73,7 @@ async function inItsRegion(
       return await work(client);
     } catch (error) {
       if (!isCallError(error)) throw error;
-      if (["proposal_not_found", "unknown_operation"].includes(error.code)) failure ??= error;
+      if (error.code === "proposal_not_found") failure ??= error;
       else if (isOutage(error.code)) failure = error;
       else rethrowExplained(error);
     }
@@ -86,20 +81,9 @@ async function inItsRegion(
   return rethrowExplained(failure);
 }
 
-async function reviewed(
-  client: HoldfastClient,
-  request: GetProposalRequest,
-  self: Command,
-): Promise<GetProposalResponse> {
-  const response = await client.getProposal({ ...request, withEffect: true });
-  if (response.effect) return response;
-  for (const note of await lockedOutByProposal(client, response)) printWarning(note, self);
-  return response;
-}
-
 export function show(proposalId: string, options: Options, self: Command): Promise<Output> {
   return inItsRegion(self, async (client) =>
-    reviewOf(await reviewed(client, { proposalId, withValues: true }, self), options),
+    reviewOf(await client.getProposal({ proposalId, withValues: true, withEffect: true }), options),
   );
 }
 
@@ -110,7 +94,11 @@ export function approve(proposalId: string, options: Options, self: Command): Pr
     throw new UsageError(`Nothing was changed: without a prompt, see the values with ${command}`);
   }
   return inItsRegion(self, async (client) => {
-    const response = await reviewed(client, { proposalId, withValues: prompts }, self);
+    const response = await client.getProposal({
+      proposalId,
+      withValues: prompts,
+      withEffect: true,
+    });
     const { effect, ...review } = response;
     const { isOwn = false, decidedDate, folder = "" } = response.proposal ?? {};
     const apply = async (writer: Writer): Promise<Output> =>

@@ -82,10 +82,6 @@ function requireProposable(changes: readonly Change[]): void {
 
 /** Replaces the errors whose usual advice does not apply to a proposal. */
 export function rethrowExplained(error: unknown): never {
-  if (isCallError(error) && error.code === "unknown_operation") {
-    const message = "The server runs a release that does not have proposals";
-    throw new CommandFailure(error.code, message, "Upgrade all of the region's nodes first.");
-  }
   if (isCallError(error) && error.code === "environments_broken") {
     throw new CommandFailure(error.code, error.message, "Correct that first.");
   }

@@ -8,7 +8,7 @@ import {
   fetchEnvironments,
 } from "../../features/environments/shared/read-definitions.ts";
 import { isProduction } from "../../features/environments/shared/stages.ts";
-import { CommandFailure, isCallError } from "../core/errors.ts";
+import { isCallError } from "../core/errors.ts";
 import { agreesByDefault, mayPrompt } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
@@ -23,7 +23,7 @@ interface Request {
 export async function setProtection(session: Session, request: Request): Promise<Output> {
   const { client, home, environment, definition = emptyDefinition } = session;
   const { isProtected, dryRun = false } = request;
-  await sendProtection(client, home, request);
+  await client.setEnvironmentProtection({ name: home, ...request });
   const wasProtected = session.folders.at(-1)?.isProtected === true;
   const label = labelOf(environment);
   const json = {
@@ -43,20 +43,6 @@ function describeChange(label: string, { isProtected, dryRun }: Request): string
   return isProtected
     ? `Protected ${label}. The server rejects a write that would remove a variable, or make it unreadable.`
     : `${label} is no longer protected.`;
-}
-
-async function sendProtection(
-  client: HoldfastClient,
-  name: string,
-  request: Request,
-): Promise<void> {
-  await client.setEnvironmentProtection({ name, ...request }).catch((error: unknown) => {
-    const isOlder =
-      isCallError(error) && ["unknown_operation", "operation_unimplemented"].includes(error.code);
-    if (!isOlder) throw error;
-    const message = "The region runs a release that cannot protect environments";
-    throw new CommandFailure("upgrade_under_way", message, "Upgrade all of its nodes first.");
-  });
 }
 
 export interface ProtectionOffer {
@@ -114,10 +100,10 @@ async function tryToProtect(
   request: Request,
 ): Promise<string | undefined> {
   try {
-    await sendProtection(client, folder, request);
+    await client.setEnvironmentProtection({ name: folder, ...request });
     return undefined;
   } catch (error) {
-    if (!isCallError(error) && !(error instanceof CommandFailure)) throw error;
+    if (!isCallError(error)) throw error;
     return `Could not protect ${folder}. ${error.message.replace(/\.?$/, ".")}`;
   }
 }

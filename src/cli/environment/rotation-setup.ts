@@ -206,7 +206,7 @@ function resultLines({ outcome, findings, risks }: SetupResult): string[] {
 }
 
 function scheduledLines(
-  { login, variableChanges, undo, isRotated }: RotationPlan,
+  { login, variableChanges, isNew, isRotated }: RotationPlan,
   { folders }: Session,
 ): string[] {
   // The login is a variable too, which a protected environment would not let go.
@@ -216,7 +216,7 @@ function scheduledLines(
     ...variableChanges.map(({ name, expectedVersionId: to }) =>
       commandLine("secret rollback", name, { to }),
     ),
-    ...(undo.action === "delete" ? [commandLine("secret delete", login) + override] : []),
+    ...(isNew ? [commandLine("secret delete", login) + override] : []),
   ];
   return [
     `${login} is rotated on its schedule. To rotate it now: ${commandLine("secret rotate", login)}`,

@@ -36,7 +36,6 @@ import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
 import { breakMessage } from "../../features/environments/shared/effect.ts";
-import { lockedOutBy } from "../../features/environments/shared/locked-out.ts";
 import { withShares } from "../../features/environments/shared/shares.ts";
 import { missingDefinition, unusedSources } from "./side-effects.ts";
 
@@ -104,7 +103,7 @@ async function planned(
 function neededFor(session: Session, wanted: Wishes): Iterable<string> {
   const written = [...wanted.keys()].filter((name) => wanted.get(name)?.value !== undefined);
   const isChecked =
-    session.isUpgraded &&
+    session.isListedByServer &&
     wanted.size <= batchLimits.changes &&
     (session.definition !== undefined || session.partial.size === 0);
   if (written.length < wanted.size && !isChecked) return session.variables.keys();
@@ -177,7 +176,7 @@ export async function save(
   self: Command,
 ): Promise<Output> {
   const isBroken = plan.steps.some(({ obstacle }) => obstacle === "reference");
-  if (session.isUpgraded && isBroken && !options.propose) {
+  if (session.isListedByServer && isBroken && !options.propose) {
     // The rejection advises --force, so a dry run first names every environment that would break.
     const forced = await checkVariables(session, plan, { force: true }, self).catch(
       (error: unknown) => {
@@ -245,9 +244,6 @@ async function submit(
   const { client } = session;
   const checked = await checkVariables(session, plan, options, self);
   const { effect } = checked;
-  if (plan.definition && !effect) {
-    printEachWarning((await lockedOutBy(session, plan.definition)).notes, self);
-  }
   printEachWarning(await missingDefinition(session), self);
   const summary = (verb: string): string => summaryOf(verb, session, made.length, steps.length);
   const { shares, lines, writer } = await consentTo(

@@ -24,7 +24,6 @@ import { environmentOf } from "../run/project.ts";
 import { writeStep } from "./pipeline-step.ts";
 import { assert } from "../../base/assert.ts";
 import { agrees, mayPrompt } from "../core/input.ts";
-import { requireTrustSupport } from "../core/trust-support.ts";
 
 interface Options {
   readonly environment?: string;
@@ -43,10 +42,7 @@ export async function create(name: string, options: Options, self: Command): Pro
   const { provider, subject } = options;
   const prefix = await findFolder(options);
   using client = await connect(clientOptionsOf(self));
-  if (subject !== undefined) {
-    await requireTrustSupport(client);
-    await confirmPullRequests(subject, prefix, self);
-  }
+  if (subject !== undefined) await confirmPullRequests(subject, prefix, self);
   // The credential is shown only once, so nothing that can fail comes between it and its output.
   const step = await writeStep(client, { prefix, kind, provider, subject }, self);
   await warnIfEmpty(client, prefix, self);

@@ -105,9 +105,9 @@ export class Session implements Disposable {
     return this.definition !== undefined && prefix !== this.home;
   }
 
-  /** Whether the region accepts definitions, and checks a batch against environments. */
-  get isUpgraded(): boolean {
-    return this.#listing.isUpgraded;
+  /** Whether the server can evaluate the environment, and so check a batch against it. */
+  get isListedByServer(): boolean {
+    return this.#listing.isListedByServer;
   }
 
   get tokenWarning(): string | undefined {

@@ -17,7 +17,7 @@ import { folderRule } from "../../contract/environment-definition.ts";
 import { folderNamed } from "../../features/environments/shared/variables.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { loginAddress } from "../core/connection.ts";
-import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
+import { CommandFailure, UsageError } from "../core/errors.ts";
 import type { PlanOptions } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
 import {
@@ -28,17 +28,11 @@ import {
 } from "../run/project-file.ts";
 import { projectFileName } from "../core/found-file.ts";
 import { findProject } from "../run/project.ts";
-import {
-  olderRegionWarnings,
-  planConversion,
-  planDefinitions,
-  type Application,
-} from "./conversion.ts";
+import { planConversion, planDefinitions, type Application } from "./conversion.ts";
 import { offerToIgnoreOverrides } from "./gitignore.ts";
 import {
   fetchDefinitions,
   emptyDefinition,
-  ignoreErrorCodes,
 } from "../../features/environments/shared/read-definitions.ts";
 import { namesIn } from "../core/list-definitions.ts";
 import { describeAffectedShares, withShares } from "../../features/environments/shared/shares.ts";
@@ -66,12 +60,7 @@ export async function setup(
   self: Command,
 ): Promise<Output> {
   const prefix = parseApplication(application);
-  const defined = await fetchDefinitions(client, { prefix }).catch((error: unknown) => {
-    const isOlder =
-      isCallError(error) && ["unknown_operation", "operation_unimplemented"].includes(error.code);
-    if (!isOlder) throw error;
-    return undefined;
-  });
+  const defined = await fetchDefinitions(client, { prefix });
   const found = await environmentsIn({ client, prefix, defined, self });
   const task = { ...options, client, prefix, defined, found, server: loginAddress(self), self };
   // The project file is examined first, so that a command which must fail copies nothing.
@@ -112,7 +101,7 @@ async function copyOriginal(task: Setup): Promise<CopyOutput | undefined> {
 /** Adds the environments that a copy has defined, or would define without --dry-run. */
 function withDefinitions(task: Setup, added: CopyOutput["definitions"] | undefined): Setup {
   if (added === undefined) return task;
-  const { prefix, defined = [], found } = task;
+  const { prefix, defined, found } = task;
   const folders = [...found.map((name) => `${prefix}${name}/`), ...added.keys()];
   return { ...task, defined: new Map([...defined, ...added]), found: namesIn(prefix, folders) };
 }
@@ -143,7 +132,7 @@ function foldersOf({ environments }: FolderProject): readonly string[] {
 }
 
 async function environmentsIn({ client, prefix, defined }: Application): Promise<string[]> {
-  const [folders, known] = [[] as string[], [...(defined?.keys() ?? [])]];
+  const [folders, known] = [[] as string[], [...defined.keys()]];
   let hasSecrets = known.includes(prefix);
   for await (const page of pagesOf((nextToken) => client.listFolder({ prefix, nextToken }))) {
     folders.push(...page.folders, ...page.requestableFolders);
@@ -170,7 +159,7 @@ interface Defined {
 /** Once an application has definitions, a folder with an unusual name was left out on purpose. */
 async function defineMissing(task: Setup): Promise<Defined> {
   const { client, prefix, defined, found, dryRun } = task;
-  const present = namesIn(prefix, defined?.keys() ?? []);
+  const present = namesIn(prefix, defined.keys());
   const names = (found.length > 0 ? found : usualEnvironments).filter(
     (name) => present.length === 0 || present.includes(name) || isUsualEnvironment(name),
   );
@@ -201,11 +190,7 @@ async function defineMissing(task: Setup): Promise<Defined> {
   return {
     names,
     effect,
-    notes: [
-      dryRun ? summary : `Defined ${folders}.`,
-      ...lines,
-      ...(await olderRegionWarnings(client)),
-    ],
+    notes: [dryRun ? summary : `Defined ${folders}.`, ...lines],
   };
 }
 
@@ -218,11 +203,7 @@ async function requireWritable(
     action: "secretsmanager:CreateSecret",
     resource: `${folder}VARIABLE`,
   }));
-  const response = await ignoreErrorCodes(
-    ["unknown_operation"],
-    client.checkPermissions({ checks }),
-  );
-  if (response === undefined || response.allowed.includes(true)) return;
+  if ((await client.checkPermissions({ checks })).allowed.includes(true)) return;
   throw new CommandFailure(
     "access_denied",
     `Nothing was changed: you may not write ${prefix}, and see no environment there`,
@@ -296,11 +277,7 @@ async function converted(task: Setup, project: FolderProject): Promise<SetupOutp
     const output = kept(task, project, `It cannot be converted to version 3. ${plan}`);
     return { ...output, isFailure: (yes ?? dryRun) === true };
   }
-  const lines = [
-    ...plan.lines,
-    "Version 3 needs this release of Holdfast on every machine.",
-    ...(await olderRegionWarnings(client)),
-  ];
+  const lines = [...plan.lines, "Version 3 needs this release of Holdfast on every machine."];
   const { changes, effect } = plan;
   const changed = { ChangedValues: plan.changedValues, ...effectJson(effect) };
   const consent = await consentTo(

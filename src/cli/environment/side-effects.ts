@@ -42,10 +42,10 @@ export async function missingDefinition({
   client,
   home,
   isBareFolder,
-  isUpgraded,
+  isListedByServer,
   variables,
 }: Session): Promise<readonly string[]> {
-  if (!isBareFolder || !isUpgraded || variables.size > 0) return [];
+  if (!isBareFolder || !isListedByServer || variables.size > 0) return [];
   const others = await findEnvironmentFolders(client, {
     prefix: home.slice(0, home.indexOf("/") + 1),
   });

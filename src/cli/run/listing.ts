@@ -31,9 +31,6 @@ type Loader = (request: GetEnvironmentRequest) => Promise<GetEnvironmentResponse
 
 const batchSize = 20;
 
-/** The server is of an earlier release, or cannot list the folders in one call. */
-const notServed = ["unknown_operation", "operation_unimplemented", "folders_not_listed"];
-
 export interface ListedFolder extends LoadedFolder {
   /** What to say if the caller may not see all of it. */
   readonly notice: PartialNotice | undefined;
@@ -44,8 +41,8 @@ export class Listing implements SecretSource {
   readonly client: HoldfastClient;
   /** Of the last environment that was loaded. */
   watchPrefixes: readonly string[] = [];
-  /** Whether its region accepts definitions, and checks a batch against environments. */
-  isUpgraded = false;
+  /** False if the last environment exceeds a limit, or the server is rebuilding its index. */
+  isListedByServer = false;
   /** Whether the last environment has a stamp, so that it replaces the one before it whole. */
   isStamped = false;
   /** This is set if a service token has loaded the default environment, which is not its own. */
@@ -68,7 +65,7 @@ export class Listing implements SecretSource {
     const response = await this.#request(environment);
     this.#values.clear();
     this.watchPrefixes = response?.watchPrefixes ?? environment.folders;
-    this.isUpgraded = response?.isUpgraded === true;
+    this.isListedByServer = response !== undefined;
     this.isStamped = response?.changedDate !== undefined;
     this.tokenWarning = warnOfDefault(response?.tokenFolder, environment);
     if (response === undefined) return this.#listEach(environment);
@@ -108,15 +105,12 @@ export class Listing implements SecretSource {
         ...(needs ?? { withDetails: true }),
       });
     } catch (error) {
-      if (!isCallError(error) || ![...notServed, "secret_not_found"].includes(error.code)) {
+      if (!isCallError(error) || !["folders_not_listed", "secret_not_found"].includes(error.code)) {
         throw error;
       }
       if (!isRequired) return undefined;
-      const message =
-        error.code === "secret_not_found"
-          ? describeUndefined(String(name))
-          : `The region runs an earlier release, which cannot read the definition of ${name}. Upgrade it.`;
-      throw new HoldfastError(message, error, { cause: error });
+      if (error.code !== "secret_not_found") throw error;
+      throw new HoldfastError(describeUndefined(String(name)), error, { cause: error });
     }
   }
 

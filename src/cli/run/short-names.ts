@@ -121,9 +121,8 @@ async function resolve(
     const isSecret = name !== first && (await findFirstName(search, secret)) === secret;
     return isSecret ? secret : folder;
   } catch (error) {
-    const isUnanswerable =
-      isCallError(error) && ["access_denied", "unknown_operation"].includes(error.code);
-    if (isUnanswerable || isSettingsError(error)) return undefined;
+    const isDenied = isCallError(error) && error.code === "access_denied";
+    if (isDenied || isSettingsError(error)) return undefined;
     // `run` only reads, and may have an offline copy of the folder that was named.
     if (isCallError(error) && command.path === "run") return undefined;
     // An outage stops the command, because its next call might succeed on the wrong folder.

@@ -12,8 +12,6 @@ export interface Column extends LoadedFolder {
   readonly included: readonly LoadedFolder[];
   /** The secrets elsewhere that its definition, or an included one, uses. */
   readonly used: readonly FolderSecret[];
-  /** Whether the region can check a change against the environments that it reaches. */
-  readonly isUpgraded: boolean;
   /** Set if all of its secrets are replicas. A variable added here would never get there. */
   readonly primaryRegion: string | undefined;
   /** For a secret that no policy singles out. `propose` holds only without `write`. */
@@ -64,8 +62,7 @@ async function columnOf(prefix: string, region: string): Promise<Column | undefi
   const primaryRegion = isCopy ? secrets[0]?.primaryRegion : undefined;
   const [write = false, remove = false, tag = false, describe, untag, update] =
     primaryRegion === undefined ? changes : [];
-  const isUpgraded = environment?.isUpgraded === true;
-  const propose = [isUpgraded, describe, !write].every(Boolean) && (await can("CreateProposal"));
+  const propose = describe === true && !write && (await can("CreateProposal"));
   const annotate = [tag, untag, update].every(Boolean);
   const may = { read: mayRead, write, delete: remove, tag, annotate, propose };
   const some = isPartial && !write && !isCopy ? secrets.map(({ name }) => name) : [];
@@ -78,7 +75,6 @@ async function columnOf(prefix: string, region: string): Promise<Column | undefi
     own,
     primaryRegion,
     may,
-    isUpgraded,
   };
 }
 

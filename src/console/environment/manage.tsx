@@ -90,7 +90,7 @@ export function ApplicationActions({ managed, sides }: Props): ReactNode {
     );
   }
   const add =
-    mayTag !== false && sides.some(({ isUpgraded }) => isUpgraded) ? (
+    mayTag !== false && sides.length > 0 ? (
       <Button
         onClick={() => {
           setOpen(true);
@@ -186,7 +186,7 @@ function hide(props: HeadProps): void {
 
 export function ColumnHead(props: HeadProps & { readonly heading: ReactNode }): ReactNode {
   const { managed, side, heading, syncs } = props;
-  const { prefix, definition, may, isUpgraded } = side;
+  const { prefix, definition, may } = side;
   // A dialog keeps the state that it opened on, so that the server notices a colleague's change.
   const [open, setOpen] = useState<{ readonly id: string; readonly side: Side }>();
   const onOpen = (id: string): void => {
@@ -208,7 +208,7 @@ export function ColumnHead(props: HeadProps & { readonly heading: ReactNode }): 
         {definition && <Menu {...props} onOpen={onOpen} />}
       </div>
       {base && <div className="note">Preview of {lastPart(base)}</div>}
-      {!definition && isUpgraded && may.write && may.tag && (
+      {!definition && may.write && may.tag && (
         <button
           type="button"
           className="action column-offer"

@@ -18,7 +18,7 @@ const uses: Readonly<Record<string, string>> = {
   earlier: "Decrypts",
 };
 
-/** Shows nothing in a region whose release or rights do not allow the call. */
+/** Shows nothing if the user may not make the call. */
 export function Applications({ keyId }: { readonly keyId: string }): ReactNode {
   const { data: use } = useCall("DescribeKeyUse", { keyId }, { refetchMs: 15_000 });
   const maySeeGrants = useCan("GetKeyPolicy", keyId) === true;

@@ -31,7 +31,7 @@ interface Props {
 
 /** The search reads every secret that the user may read, so it is repeated only on request. */
 function useObjections(secretId: string): UseQueryResult<CheckRotationResponse> {
-  const request = { secretId, copiesOnly: true, objectionsOnly: true };
+  const request = { secretId, objectionsOnly: true };
   return useQuery({
     enabled: useCan("CheckRotation", secretId) === true,
     queryKey: ["objections", useId(), secretId],

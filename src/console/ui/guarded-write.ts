@@ -11,7 +11,7 @@
 //    dialog then shows the server's reason, and the write is repeated if the user accepts it.
 //
 // The second check does not replace the first, because it finds no lock-out in an unprotected
-// environment, and a leader on 0.7.0 ignores it.
+// environment.
 import { effectRows, needsConsent } from "../../features/environments/shared/effect.ts";
 import {
   isGuardedMethod,

@@ -11,7 +11,6 @@ export const reader: EnvironmentClient & SyncClient = {
   describeSecret: (request) => read("DescribeSecret", request),
   getEnvironment: (request = {}) => read("GetEnvironment", request),
   listEnvironments: (request = {}) => read("ListEnvironments", request),
-  listSecretAccess: (request) => read("ListSecretAccess", request),
   listSyncs: (request = {}) => read("ListSyncs", request),
 };
 

@@ -126,8 +126,8 @@ describe("the effect in a command's plan", () => {
   it("offers a share when a value first needs a used secret", async () => {
     const web = await admin.as("web", "read APP/prod/");
     const use = "env update APP/prod/ --use APP/keys/KEY";
-    assert.match(await run(use), /exit 2$/);
-    assert.match(await run(use, admin, ""), /exit 0$/);
+    // Nobody is locked out until a value refers to the secret.
+    assert.match(await run(use), /exit 0$/);
     assert.match(await run(`set -e APP/prod/ ${refer}`, admin, "y"), /Share now[^]*exit 0$/);
     assert.match(await ok("secret get APP/prod/", web), /key/);
   });

@@ -11,7 +11,7 @@ import {
 import { ScriptedRegions, summarize, unreachable, withoutPauses } from "./scripted-regions.ts";
 
 const name = "app/KEY";
-const ended = { regions: ["us", "eu"], isKnown: true, hasAllRotations: true, isAcknowledged: true };
+const ended = { regions: ["us", "eu"], isKnown: true, hasAllRotations: true };
 const opened = { primaryRegion: "us", isOpened: true, parts: [{ digest: "d1" }] };
 const current = { ...opened, state: "current", evidence: { isCurrent: true } };
 const replaced = { ...opened, state: "replaced", evidence: {} };
@@ -292,13 +292,6 @@ describe("the report of an offboarding", () => {
       regions.eu.CompareVersions = { ...compared, digestKey: "own" };
       assert.match(await gaps(), /no common key/);
     });
-
-    it("if an earlier release has judged a rotated secret", async () => {
-      see({ ...replaced, primaryRegion: "eu", hasRotation: true });
-      assert.equal(await gaps(), "");
-      regions.eu.Offboard = { ...ended, hasAllRotations: undefined };
-      assert.match(await gaps(), /previous Redis password/);
-    });
   });
 
   describe("with acceptances", () => {
@@ -339,11 +332,6 @@ describe("the report of an offboarding", () => {
     it("sends each one to be audited", async () => {
       await report({ accept: many });
       assert.deepEqual(new Set(regions.sent("Offboard", "accepted")), new Set(many));
-    });
-
-    it("has a gap if the region does not acknowledge them", async () => {
-      regions.us.Offboard = { ...ended, isAcknowledged: undefined };
-      assert.match(await gaps(name), /audit log lacks what you accepted/);
     });
 
     it("has a gap if a later batch of them fails", async () => {

@@ -158,18 +158,14 @@ describe("the checklist of a theft", () => {
     await assert.rejects(server.as(login, "SELECT 1"), /password/);
   });
 
-  it("has a gap for a server without rows, and the rows of a linked region", async () => {
+  it("has the rows of a linked region", async () => {
     const responses: Record<string, unknown> = {
-      ListExposures: await node.client.listExposures({}),
+      ListExposures: { exposures: [] },
       ListRegions: { regions: [{ region: "far", clusterId: "c" }], identityRegions: ["far"] },
       CallRegion: { response: JSON.stringify(await node.client.listExposures({ withRows: true })) },
     };
     const call = async (operation: string) => responses[operation];
-    const { verdict, checklist } = await theft(
-      new Inquiry({ call, onProgress: () => undefined }),
-      {},
-    );
-    assert.match(verdict.gaps.join(), /earlier release/);
+    const { checklist } = await theft(new Inquiry({ call, onProgress: () => undefined }), {});
     assert.match(checklist.rows.find(({ Name }) => Name.endsWith("PURGED"))?.Why ?? "", /in far/);
   });
 });

@@ -7,7 +7,6 @@ import { ScriptedRegions, summarize, unreachable } from "./scripted-regions.ts";
 const name = "app/KEY";
 const page = (checklist: object = {}) => ({
   keysReplacedAt: 1_000,
-  isAcknowledged: true,
   checklist: { hasAllNames: true, ...checklist },
 });
 const withRow = (state: string, more: object = {}) => page({ rows: [{ name, state, ...more }] });
@@ -37,7 +36,6 @@ describe("the report of a theft", () => {
     ["a replica that has only replaced it", withRow("replaced", { isReplica: true }), "retired"],
     ["a separate secret that was only replaced", withRow("replaced"), "replaced"],
     ["a state that only a later release knows", withRow("novel"), "in-use"],
-    ["an earlier release's exposure", { exposures: [{ kind: "secret", name }] }, "in-use"],
   ] as const) {
     it(`merges a retired row with ${what} as ${expected}`, async () => {
       regions.eu.ListExposures = response;
@@ -117,8 +115,6 @@ describe("the report of a theft", () => {
   for (const [what, response, gap] of [
     ["knows of no theft", {}, /keys were never replaced/],
     ["reports one", page({ gap: "Not recorded yet." }), /Not recorded yet/],
-    ["runs a release without rows", { keysReplacedAt: 1_000 }, /lists no replaced secrets/],
-    ["does not acknowledge an acceptance", { ...page(), isAcknowledged: false }, /audit log lacks/],
   ] as const) {
     it(`has a gap that cannot be accepted if the nearest region ${what}`, async () => {
       regions.us.ListExposures = response;

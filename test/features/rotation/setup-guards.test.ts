@@ -236,10 +236,7 @@ describe("the database check of a rotation set-up", () => {
   });
 
   /** Records the calls of a set-up, and responds to each check with `findingsFor` its login. */
-  function serverWith(
-    findingsFor: (login: string) => RotationFinding[],
-    level: { canAccept?: boolean } = { canAccept: true },
-  ) {
+  function serverWith(findingsFor: (login: string) => RotationFinding[]) {
     const written: SecretChange[] = [];
     const readOnly: unknown[] = [];
     const stored: unknown[] = [];
@@ -250,7 +247,7 @@ describe("the database check of a rotation set-up", () => {
       async check({ setup }) {
         readOnly.push(setup?.readOnly);
         const findings = findingsFor(String(setup?.secretString));
-        return { isForSetup: true, findings, acceptedKeys: ["key"], ...level };
+        return { findings, acceptedKeys: ["key"] };
       },
     };
     return { ...calls, written, readOnly, stored };
@@ -270,17 +267,6 @@ describe("the database check of a rotation set-up", () => {
     await setUp(plan, server);
 
     assert.deepEqual(server.readOnly, [false]);
-  });
-
-  it("keeps an earlier release off the database before the user agrees, and says so", async () => {
-    const { findings } = await checkPlan(plan, {
-      async check({ copiesOnly }) {
-        assert.equal(copiesOnly, true);
-        return { findings: [], acceptedKeys: [] };
-      },
-    });
-
-    assert.match(JSON.stringify(findings), /checked only after you agree/);
   });
 
   it("writes nothing if the login fails", async () => {
@@ -321,45 +307,5 @@ describe("the database check of a rotation set-up", () => {
 
       assert.deepEqual(server.stored, [["key"]]);
     });
-
-    it("fails in a region that cannot store the acceptance yet", async () => {
-      const server = serverWith(() => [other], { canAccept: false });
-
-      assert.equal((await setUp(accepting, server)).outcome, "failed");
-    });
-
-    it("fails on a server that knows no objections", async () => {
-      assert.equal(
-        (
-          await setUp(
-            accepting,
-            serverWith(() => [], {}),
-          )
-        ).outcome,
-        "failed",
-      );
-    });
-  });
-
-  it("finishes during an upgrade, and says that rotations will not wait", async () => {
-    const server = serverWith(() => [], { canAccept: false });
-
-    const { outcome, findings } = await setUp(plan, server);
-
-    assert.deepEqual([outcome, server.stored], ["passed", []]);
-    assert.match(JSON.stringify(findings), /will not wait for a later copy/);
-  });
-
-  it("passes despite the risk of an older server only if it is accepted by its own name", async () => {
-    const outcomeWith = async (risk: string) =>
-      (
-        await setUp(
-          plan,
-          serverWith(() => [{ verdict: "untried", risk }], {}),
-        )
-      ).outcome;
-
-    assert.equal(await outcomeWith("redis-persistence"), "passed");
-    assert.equal(await outcomeWith("redis-sentinel"), "has risks");
   });
 });

@@ -150,12 +150,6 @@ describe("a sync in the reports of other features", () => {
     assert.deepEqual(await listVisibleSyncs(as(denied), { secret: "shop/prod/DB_URL" }), []);
   });
 
-  it("does not stop a plan against a server without syncs", async () => {
-    const error = Object.assign(new Error("unknown"), { code: "unknown_operation" });
-    const client = { listSyncs: () => Promise.reject(error) };
-    assert.deepEqual(await listVisibleSyncs(client, { prefix: "shop/" }), []);
-  });
-
   it("gets a warning in the plan of a rotation", async () => {
     const client = as(lead);
     const sources = (await readSources(client, { name: web.prefix })) ?? assert.fail();

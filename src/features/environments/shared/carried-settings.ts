@@ -12,11 +12,7 @@ import type {
 } from "../../../generated/public-contract.ts";
 import { plainTag } from "../../../contract/sensitive.ts";
 import type { Protection, Wanted } from "./changes.ts";
-import {
-  findEnvironmentFolders,
-  ignoreErrorCodes,
-  type EnvironmentClient,
-} from "./read-definitions.ts";
+import { findEnvironmentFolders, type EnvironmentClient } from "./read-definitions.ts";
 import { foldersIn } from "./load.ts";
 import { isSetting, variablesOf, type FolderSecret, type VariableOrigin } from "./variables.ts";
 
@@ -154,11 +150,7 @@ export async function warnOfStrandedOverrides(
   name: string,
 ): Promise<string[]> {
   const stranded: string[] = [];
-  const includers = await ignoreErrorCodes(
-    ["unknown_operation"],
-    findEnvironmentFolders(client, { source: folder }),
-  );
-  for (const includer of includers ?? []) {
+  for (const includer of await findEnvironmentFolders(client, { source: folder })) {
     const folders = foldersIn(await client.getEnvironment({ name: includer, view: "secrets" }));
     const ownVariables = variablesOf(folders.slice(-1));
     if (ownVariables.has(name)) stranded.push(includer);

@@ -59,12 +59,12 @@ const obstacles = {
 
 /**
  * Shares come before grants, so that the server judges each grant with all that it opens. Inner
- * rules come before outer ones, for `omitOuterRule`. `isPartial` is undefined on an older server.
+ * rules come before outer ones, for `omitOuterRule`.
  */
 export async function listMissingAccess(
   client: CopyClient,
   folders: CopyFolders,
-): Promise<{ readonly candidates: readonly Candidate[]; readonly isPartial: boolean | undefined }> {
+): Promise<{ readonly candidates: readonly Candidate[]; readonly isPartial: boolean }> {
   const { original, copy } = folders;
   const shares = await listAllGrants(client, { readersOf: original });
   const { grants, isPartial } = await listAllGrants(client, { prefix: original, withLimits: true });
@@ -171,12 +171,12 @@ async function listRules(
 async function listAllGrants(
   client: CopyClient,
   filter: ListGrantsRequest,
-): Promise<{ readonly grants: readonly Grant[]; readonly isPartial: boolean | undefined }> {
+): Promise<{ readonly grants: readonly Grant[]; readonly isPartial: boolean }> {
   const listed: GrantDescription[] = [];
-  let isPartial: boolean | undefined;
+  let isPartial = false;
   for await (const page of pagesOf((nextToken) => client.listGrants({ ...filter, nextToken }))) {
     listed.push(...page.grants);
-    if (isPartial !== true) ({ isPartial } = page);
+    isPartial ||= page.isPartial === true;
   }
   const grants = listed.map(({ holder, level, prefix, isLimited, expiresDate, ...rest }) => {
     assert(holder !== undefined && level !== undefined && prefix !== undefined, "a grant is whole");

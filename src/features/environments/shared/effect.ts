@@ -141,7 +141,7 @@ function describeHidden(effect: BatchEffect): EffectRow[] {
     hiddenRunBreaks = 0,
     unlistedProtectedBreaks = 0,
   } = effect;
-  // Servers up to 0.7.0 do not check the environments that the caller may not see.
+  // The server checks a proposal against hidden environments only for a caller who may decide it.
   if (hiddenBreaks === undefined) {
     return countRow(hiddenEnvironments, "that you may not see: not checked", "change");
   }

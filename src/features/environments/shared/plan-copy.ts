@@ -95,7 +95,7 @@ export async function planCopy(
       ...unlike.values(),
       ...omissions,
       ...(await omitSyncs(client, folders)),
-      ...omitUnseen(original, isPartial),
+      ...(isPartial ? omitUnseen(original) : []),
     ],
   };
 }
@@ -161,13 +161,9 @@ async function omitSyncs(client: CopyClient, folders: CopyFolders): Promise<read
   });
 }
 
-function omitUnseen(original: string, isPartial: boolean | undefined): readonly Omission[] {
-  if (isPartial === false) return [];
-  const reason = isPartial
-    ? "You may not list all of them."
-    : "The region runs an earlier release, which does not say whether you see all of them.";
+function omitUnseen(original: string): readonly Omission[] {
   const subject = `any other grants, shares and approval rules of ${original}`;
-  return [{ subject, reason, needsAdministrator: true }];
+  return [{ subject, reason: "You may not list all of them.", needsAdministrator: true }];
 }
 
 async function selectSteps(

@@ -28,7 +28,7 @@ import { someOf } from "../../../base/text.ts";
 /** As `expectedVersionId`, the empty string requires that the secret has no current version. */
 const noVersion = "";
 
-const notFoundCodes = ["secret_not_found", "unknown_operation"];
+const notFoundCodes = ["secret_not_found"];
 
 export interface DefinitionPlan {
   readonly changes: readonly Change[];
@@ -96,7 +96,7 @@ export function planDeletion(subject: DefinitionSubject): Deletion {
 
 /**
  * Plans definitions for folders that have none. Returns a message instead if the caller may not
- * write them, or if the region is being upgraded.
+ * write them.
  */
 export async function planFirstDefinitions(
   client: EnvironmentClient,
@@ -113,12 +113,7 @@ export async function planFirstDefinitions(
     if (allowed.includes(false)) return `You may not write ${folder}.`;
     changes.push(await planFirstDefinition(client, folder, definition));
   }
-  const [anyFolder] = wanted.keys();
-  if (anyFolder === undefined) return changes;
-  // During an upgrade, a leader of an earlier release would store the definitions without checking
-  // them, and an unchecked definition has no effect.
-  const { isUpgraded } = await client.getEnvironment({ folders: [anyFolder], view: "secrets" });
-  return isUpgraded === true ? changes : "The region is being upgraded.";
+  return changes;
 }
 
 /**

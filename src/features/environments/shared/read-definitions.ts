@@ -8,7 +8,7 @@ import { assert } from "../../../base/assert.ts";
 
 export type EnvironmentClient = Pick<
   OperationMethods,
-  "checkPermissions" | "describeSecret" | "getEnvironment" | "listEnvironments" | "listSecretAccess"
+  "checkPermissions" | "describeSecret" | "getEnvironment" | "listEnvironments"
 >;
 
 /** Describes one change of a ChangeSecrets request. */

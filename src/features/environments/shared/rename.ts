@@ -212,10 +212,7 @@ async function loadIncluders(
 ): Promise<(readonly Folder[])[]> {
   const names = new Set<string>();
   for (const source of changed) {
-    const found = findEnvironmentFolders(client, { source });
-    for (const name of (await ignoreErrorCodes(["unknown_operation"], found)) ?? []) {
-      names.add(name);
-    }
+    for (const name of await findEnvironmentFolders(client, { source })) names.add(name);
   }
   const known = new Map(renamed.map((folder) => [folder.prefix, folder]));
   const includers: (readonly Folder[])[] = [];

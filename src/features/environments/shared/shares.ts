@@ -74,8 +74,7 @@ export function unshareCommand({ folder, source }: Share): string {
 
 /**
  * Dry-runs a batch that writes an environment's definition. Returns the shares that the environment
- * would lack, and the secrets under `uses` to which no value refers. Both lists are empty if the
- * region does not support shares.
+ * would lack, and the secrets under `uses` to which no value refers.
  */
 export async function sharesNeededBy(
   client: Client,
@@ -84,15 +83,12 @@ export async function sharesNeededBy(
 ): Promise<{
   readonly missing: Share[];
   readonly unused: readonly string[];
-  readonly isSupported: boolean;
 }> {
-  const dryRun = client.changeSecrets({ changes, dryRun: true, sourcesOf: environment });
-  const response = await ignoreErrorCodes(["upgrade_under_way"], dryRun);
-  const sources = response?.sources;
-  if (sources === undefined) return { missing: [], unused: [], isSupported: false };
+  const { sources } = await client.changeSecrets({ changes, dryRun: true, sourcesOf: environment });
+  assert(sources !== undefined, "a dry run with `sourcesOf` returns the sources");
   const folder = sharedFolderOf(environment);
   const missing = sources.unshared.map((source) => ({ folder, source }));
-  return { missing, unused: sources.unused, isSupported: true };
+  return { missing, unused: sources.unused };
 }
 
 /** Finds out which of the shares the caller can make, without making any. */
@@ -347,7 +343,7 @@ export async function describeExistingShares(
 
 /**
  * Warns of the existing shares that a batch leaves unused, and of those that open an environment
- * which it creates. A server on 0.7.0 names neither kind in an effect.
+ * which it creates.
  */
 export function describeAffectedShares(effect: BatchEffect | undefined): string[] {
   const messages = (effect?.environments ?? []).flatMap((each) => [

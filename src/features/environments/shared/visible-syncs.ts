@@ -5,14 +5,6 @@ import { ignoreErrorCodes } from "./read-definitions.ts";
 
 export type SyncClient = Pick<OperationMethods, "listSyncs">;
 
-/** The release has no syncs, or the caller may list none. */
-const nothingToList = [
-  "unknown_operation",
-  "operation_unimplemented",
-  "upgrade_under_way",
-  "access_denied",
-];
-
 export async function listVisibleSyncs(
   client: SyncClient,
   filter: { readonly prefix: string } | { readonly secret: string },
@@ -24,5 +16,5 @@ export async function listVisibleSyncs(
     }
     return syncs;
   };
-  return (await ignoreErrorCodes(nothingToList, listAll())) ?? [];
+  return (await ignoreErrorCodes(["access_denied"], listAll())) ?? [];
 }

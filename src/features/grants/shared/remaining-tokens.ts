@@ -7,14 +7,6 @@ import type {
   ListServiceTokensResponse,
 } from "../../../generated/public-contract.ts";
 
-/** The release has no service tokens, or the caller may list none. */
-const nothingToList = [
-  "unknown_operation",
-  "operation_unimplemented",
-  "upgrade_under_way",
-  "access_denied",
-];
-
 /** Returns one message for each token of the folder that the caller may list. */
 export async function describeRemainingTokens(
   list: (request: ListServiceTokensRequest) => Promise<ListServiceTokensResponse>,
@@ -31,7 +23,7 @@ export async function describeRemainingTokens(
       }
     }
   } catch (error) {
-    if (!nothingToList.includes((error as { code?: string }).code ?? "")) throw error;
+    if ((error as { code?: string }).code !== "access_denied") throw error;
   }
   return messages;
 }

@@ -44,8 +44,7 @@ export function describeOverlap(
   formatTime: FormatTime,
 ): readonly string[] {
   const all = serviceToken?.credentials ?? [];
-  // Release 0.8.0 does not return the ID of a token, but it lists the newest credential first.
-  const added = all.find(({ id }) => id === (tokenId ?? accessKeyId)) ?? all[0];
+  const added = all.find(({ id }) => id === (tokenId ?? accessKeyId));
   const earlier = all.filter((each) => each !== added && each.active);
   if (earlier.length === 0) return ["No earlier credential works any longer."];
   const requestedEnd = (added?.createdDate ?? 0) + overlapSeconds * 1_000;

@@ -20,9 +20,6 @@
 // secret's row and gaps before its finding.
 import { acceptanceLine } from "./acceptance-file.ts";
 
-export const unrecordedAcceptance =
-  "The audit log lacks what you accepted, because the node runs an earlier release. Upgrade it.";
-
 /** This name accepts an incomplete search for copies. A secret's name cannot contain a colon. */
 export const copySearch = "search:copies";
 

@@ -151,8 +151,6 @@ export class Inquiry {
   fail(subject: string, error: unknown): void {
     const code = codeOf(error);
     if (code === undefined) throw error;
-    const isOlder = code === "unknown_operation";
-    const cause = isOlder ? "It runs an earlier release: upgrade it." : (error as Error).message;
     const isLost = /unreachable|identities_differ/.test(code);
     const advice =
       isLost && !this.#options.readArchive
@@ -160,7 +158,7 @@ export class Inquiry {
             " If it is lost, add its audit log with --archive, or leave it out with --local-only.",
           )
         : "";
-    this.problems.add(`${subject}: ${cause}${advice}`);
+    this.problems.add(`${subject}: ${(error as Error).message}${advice}`);
   }
 
   /** Returns the matching activity in the audit logs of all nodes and regions, oldest first. */
@@ -283,8 +281,8 @@ export function* batchesOf<Item>(items: readonly Item[], size: number): Generato
 }
 
 /**
- * Relays a call to another region. That region may run an earlier release whose response lacks
- * newer list fields, so this adds them as empty lists. Use it for every relayed call.
+ * Relays a call to another region. The relayed JSON may lack empty lists, which this
+ * adds. Use it for every relayed call.
  */
 export async function callInRegion<Name extends PublicOperationName>(
   send: (relayed: Request<"CallRegion">) => Promise<Response<"CallRegion">>,

@@ -70,8 +70,6 @@ export interface KnownValues {
   readonly exposures: readonly Exposure[];
   /** Maps the digest of a part to the place where the leaver saw that part. */
   readonly sources: ReadonlyMap<string, SeenPart>;
-  /** Maps each seen secret that has a rotation to its primary region. */
-  readonly rotated: ReadonlyMap<string, string>;
 }
 
 const urgencyOrder = Object.keys(exposedStates);
@@ -136,7 +134,6 @@ class Search {
   readonly #sourcesByDigestAndName = new Map<string, SeenPart>();
   readonly #compared = new Map<Sighting, Compared[]>();
   readonly #copies: Exposure[] = [];
-  readonly #rotated = new Map<string, string>();
   /** A region can search only for digests that were made with the key that it uses itself. */
   readonly #keyByRegion = new Map<string, string | undefined>();
   readonly #digestsByKey = new Map<string | undefined, Set<string>>();
@@ -157,7 +154,6 @@ class Search {
       gone: this.#gone,
       exposures: sortedKeys.flatMap((key) => this.#exposures.get(key) ?? []),
       sources: this.#sources,
-      rotated: this.#rotated,
     };
   }
 
@@ -214,8 +210,6 @@ class Search {
   }
 
   #addSeenVersion(seen: Sighting, version: ComparedVersion): void {
-    const { hasRotation, primaryRegion } = version;
-    if (hasRotation && primaryRegion !== undefined) this.#rotated.set(seen.name, primaryRegion);
     const state = version.isUnverified ? "unverified" : version.state;
     if (!isExposedState(state)) return;
     this.#addExposure({ name: seen.name, state, secret: version, seen, parts: [] });
@@ -252,7 +246,7 @@ class Search {
     }
     if (new Set(this.#keyByRegion.values()).size > 1) {
       this.#reportSearchGap(
-        "Copies between regions were not searched, because they have no common key. Upgrade them, or try again.",
+        "Copies between regions were not searched, because they have no common key. Try again.",
       );
     }
     await this.#inquiry.inEachRegion(async (region) => {

@@ -118,7 +118,6 @@ function judgeCopy({ name, state, secret, seen }: Exposure): KnownItem {
     secret.proposalId === undefined ? "it" : `the pending proposal ${secret.proposalId}`;
   return {
     name,
-    // A server of an earlier release does not name the version in which it found the copy.
     versionId: secret.versionId ?? "current",
     environment: secret.environment,
     state: state === "plain" ? "setting" : openState,
@@ -177,7 +176,6 @@ async function findDeletedTokens(
 function judgeValue(seen: Sighting, versions: readonly Compared[]): Judgement {
   const evidence = versions.flatMap((each) => each.evidence ?? []);
   const setting = evidence.find(({ kind }) => kind === "setting");
-  // Releases up to 0.7.0 give no reason for a setting.
   if (setting) return { state: "setting", why: setting.why ?? "marked as plain" };
   if (seen.isSetting) return { state: "setting", why: "proposed as a setting" };
   if (evidence.some((each) => each.isRetired)) return { state: "retired", why: retiredReason };
@@ -225,10 +223,8 @@ function describeUse({ state, evidence, isUnverified }: Compared): string | unde
 }
 
 /** Says why one region could not show that the version is retired, if a reason is known. */
-function describeDoubt({ evidence, isUnverified, state, region }: Compared): string | undefined {
-  if (evidence === undefined) {
-    return state === "denied" ? undefined : `${region} runs an earlier release`;
-  }
+function describeDoubt({ evidence, isUnverified }: Compared): string | undefined {
+  if (evidence === undefined) return undefined;
   if (evidence.isRetirable) return `${evidence.why}; --rotate can close it`;
   if (evidence.absentTokenId) {
     return "this region's audit log does not show that it issued the token";

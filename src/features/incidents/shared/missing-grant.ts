@@ -9,7 +9,7 @@ interface Client extends PermissionChecker {
 }
 
 export interface MissingGrant {
-  /** It is absent if the caller cannot hold a grant, or the server runs an earlier release. */
+  /** It is absent if the caller cannot hold a grant. */
   readonly remedy?: {
     readonly request: Readonly<Record<"holder" | "level" | "prefix", string>> & {
       readonly durationSeconds: number;

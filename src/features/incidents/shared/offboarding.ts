@@ -21,7 +21,7 @@ import {
   type Report,
   type Row,
 } from "./inquiry.ts";
-import { groupByCredential, formatNames } from "./credentials.ts";
+import { groupByCredential } from "./credentials.ts";
 import {
   findKnownValues,
   isUnappliedProposal,
@@ -101,7 +101,6 @@ export async function offboard(
   for (const each of findRetirableLogins(known, rows)) {
     await rotateExposed(inquiry, each, found.configured, options);
   }
-  await reportUncheckedRedis(inquiry, found, known, acceptance);
 
   const logins = [...found.logins.values()];
   const credentials = [
@@ -300,42 +299,6 @@ function tryAcceptExposure(acceptance: Acceptance, { name, state }: Exposure): b
   return state === "unknown" || state === "denied"
     ? acceptance.tryAccept(name, exposedStates[state])
     : acceptance.tryAcceptFinding(name, exposedStates[state]);
-}
-
-/**
- * Releases before 0.6.0 report a Redis password as replaced after one rotation, although it still
- * works. This adds a gap for the secrets that such a region may have judged wrongly.
- */
-async function reportUncheckedRedis(
-  inquiry: Inquiry,
-  { earlierReleases }: RevocationResult,
-  { rotated, exposures }: KnownValues,
-  acceptance: Acceptance,
-): Promise<void> {
-  const listed = new Set(
-    exposures.filter(({ state }) => state !== "plain").map(({ name }) => name),
-  );
-  const doubted: string[] = [];
-  for (const [name, region] of rotated) {
-    if (!earlierReleases.has(region) || listed.has(name)) continue;
-    if (await mayBeRedis(inquiry, region, name)) doubted.push(name);
-  }
-  const names = acceptance.applyToUnchecked(doubted, "a previous password was not checked");
-  if (names.length === 0) return;
-  const orAccept = earlierReleases.has(inquiry.nearest)
-    ? ""
-    : inquiry.forCommand(", or use --accept for each that is not a Redis login");
-  inquiry.problems.add(
-    `An earlier release overlooks a previous Redis password that still works, so these were not checked: ${formatNames(names)}. Upgrade ${[...earlierReleases].join(", ")}${orAccept}.`,
-  );
-}
-
-/** DescribeSecret cannot be relayed, so any secret of another region may be a Redis login. */
-async function mayBeRedis(inquiry: Inquiry, region: string, secretId: string): Promise<boolean> {
-  if (region !== inquiry.nearest) return true;
-  const secret = await inquiry.call(region, "DescribeSecret", { secretId }).catch(() => undefined);
-  if (secret === undefined) return true;
-  return secret.rotationLambdaArn !== undefined && /redis|valkey/i.test(secret.rotationLambdaArn);
 }
 
 function describeUnknownName(

@@ -4,7 +4,6 @@
 import { listVisibleSyncs, type SyncClient } from "../../environments/shared/visible-syncs.ts";
 import {
   batchesOf,
-  codeOf,
   nearestRegion,
   type Inquiry,
   type RegionActivity,
@@ -171,21 +170,10 @@ async function findOutdated(
       read.region === region || (region === inquiry.nearest && !inquiry.reaches(read.region));
     const all = lastReads.filter(isHere).map(({ person = "", lastDate }) => ({ person, lastDate }));
     for (const readers of batchesOf(all, 1_000)) {
-      try {
-        const found = await inquiry.call(region, "FindStaleReaders", {
-          secretName,
-          since,
-          readers,
-        });
-        outdated.push(...found.stalePersons);
-        if (found.isComplete === true) continue;
-        inquiry.problems.add(`${region}: Not all reads of what it refers to could be checked.`);
-      } catch (error) {
-        // A region that does not know an operation rejects its relay as invalid.
-        const ofEarlier = ["unknown_operation", "operation_unimplemented", "validation_failed"];
-        if (!ofEarlier.includes(String(codeOf(error)))) throw error;
-        inquiry.notes.add(`${region} runs an earlier release, so references were not checked.`);
-      }
+      const found = await inquiry.call(region, "FindStaleReaders", { secretName, since, readers });
+      outdated.push(...found.stalePersons);
+      if (found.isComplete === true) continue;
+      inquiry.problems.add(`${region}: Not all reads of what it refers to could be checked.`);
     }
   });
   return outdated;

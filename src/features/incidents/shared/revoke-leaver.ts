@@ -9,7 +9,7 @@
 // If any region does not confirm that the access has ended, the report has a "gap": an entry that
 // says what could not be done or checked, and marks the report as incomplete.
 import type { Holding, LeftRotation } from "../../../generated/public-contract.ts";
-import { Acceptance, unrecordedAcceptance, acceptedPerCall } from "./acceptance.ts";
+import { Acceptance, acceptedPerCall } from "./acceptance.ts";
 import {
   nearestRegion,
   pause,
@@ -38,8 +38,6 @@ export interface RevocationResult {
   /** Lists the leased secrets of which the leaver holds a login. Only a dry run reports them. */
   readonly logins: Map<string, LeasedLoginRow>;
   readonly configured: Configured;
-  /** Names the regions that run a release before 0.6.0. */
-  readonly earlierReleases: Set<string>;
   /** Says for each region that responded whether it failed to remove a leased login. */
   readonly stuckLeases: Map<string, boolean>;
   /** Lists the other ways in which they can still get in, by the gap that reports each. */
@@ -65,7 +63,6 @@ export function emptyRevocation(names: Set<string>): RevocationResult {
     openAccess: new Map(),
     logins: new Map(),
     configured: { byRegion: new Map(), partial: new Set(), takenOver: new Set() },
-    earlierReleases: new Set(),
     stuckLeases: new Map(),
     isKnown: false,
     isRecorded: false,
@@ -134,7 +131,6 @@ function mergeResponse(
   for (const each of response.remaining) noteRemaining(found, Region, each);
   noteLogins(found, Region, response);
   noteConfigured(found.configured, Region, response);
-  if (response.hasAllRotations === undefined) found.earlierReleases.add(Region);
   const wasStuck = found.stuckLeases.get(Region) === true;
   found.stuckLeases.set(Region, wasStuck || response.hasStuckLeases === true);
   for (const each of response.remaining.filter(({ givesAccess }) => givesAccess)) {
@@ -194,7 +190,7 @@ function describeOpenAccess({ name, command }: Holding): string {
 }
 
 function reportGaps(
-  { problems, nearest }: Inquiry,
+  { problems }: Inquiry,
   region: string,
   request: RevokeRequest,
   response: Response<"Offboard">,
@@ -211,9 +207,6 @@ function reportGaps(
     problems.add(
       `${region}: A database may still have their login. See ${quotedCommand("lease list")}.`,
     );
-  }
-  if (request.accepted && region === nearest && !response.isAcknowledged) {
-    problems.add(unrecordedAcceptance);
   }
 }
 

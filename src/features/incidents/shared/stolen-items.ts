@@ -87,17 +87,16 @@ export class StolenItems {
       this.#merge(region, name, { ...rest, state, why });
     }
     for (const { kind = "", name = "", principal } of exposures) {
-      const isSecret = ["secret", "plain", "lease", "proposal"].includes(kind);
-      // Releases up to 0.6.0 send no checklist, so their secrets' rows come from the exposures.
-      if ((isSecret || kind === "sync") && checklist) continue;
+      // The checklist has the rows of these.
+      if (["secret", "plain", "lease", "proposal", "sync"].includes(kind)) continue;
       if (kind === "key") {
         this.#merge(region, toRowName(kind, name), stolenKey);
         continue;
       }
       this.#merge(region, toRowName(kind, name), {
-        state: kind === "plain" ? "setting" : "in-use",
-        environment: isSecret ? undefined : "Holdfast's credentials",
-        why: `a stolen ${isSecret ? "value" : kind}${principal ? ` of ${principal}` : ""}`,
+        state: "in-use",
+        environment: "Holdfast's credentials",
+        why: `a stolen ${kind}${principal ? ` of ${principal}` : ""}`,
       });
     }
   }

@@ -14,7 +14,7 @@ import type { Exposure, ListExposuresResponse } from "../../../generated/public-
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 import { includePlainAdvice, leftOutNote } from "../../../contract/sensitive.ts";
-import { Acceptance, acceptedPerCall, copySearch, unrecordedAcceptance } from "./acceptance.ts";
+import { Acceptance, acceptedPerCall, copySearch } from "./acceptance.ts";
 import type { Checklist } from "./checklist.ts";
 import { formatNames, unverified } from "./credentials.ts";
 import { batchesOf, codeOf, nearestRegion, type Inquiry, type Report } from "./inquiry.ts";
@@ -203,7 +203,6 @@ class TheftScan {
     this.#lastNearestPage = page;
     this.#exposures.push(...listed.slice(0, this.#limit - this.#exposures.length));
     for (const { kind, name } of listed) this.#nearestFindings.add(`${kind} ${name}`);
-    if (this.#acceptance.names && !page.isAcknowledged) this.#gaps.add(unrecordedAcceptance);
     if (this.#includePlain) return;
     this.#settings.push(...page.exposures.filter(({ kind }) => kind === "plain"));
   }
@@ -211,20 +210,13 @@ class TheftScan {
   #reportGaps(region: string, { gap, checklist, keysReplacedAt }: ListExposuresResponse): void {
     const { undecryptable = [], isPartial, hasAllNames } = checklist ?? {};
     // The page's field `gap` has room for only one gap. The checklist reports each kind of gap
-    // separately, so its fields are used if the server sends them.
+    // separately, so its fields are used once there has been a theft.
     const serverGap = checklist ? checklist.gap : gap;
     if (serverGap !== undefined) this.#addGap(this.#gaps, region, serverGap);
     const unopened = undecryptable.filter((name) => !this.#items.tryAccept(name, "secret"));
     if (unopened.length > 0) this.#addGap(this.#gaps, region, undecryptableGap(unopened));
     if (isPartial) this.#addGap(this.#gaps, region, unsearchedCopies, copySearch);
-    if (keysReplacedAt === undefined || hasAllNames) return;
-    if (checklist === undefined) {
-      this.#addGap(
-        this.#rowGaps,
-        region,
-        "The node runs an earlier release, which lists no replaced secrets. Upgrade it.",
-      );
-    } else if (serverGap === undefined) {
+    if (keysReplacedAt !== undefined && !hasAllNames && serverGap === undefined) {
       const what =
         "An earlier release recorded the theft, so proposals and permanently deleted values may have no row.";
       this.#addGap(this.#rowGaps, region, what, "search:deleted");

@@ -89,12 +89,7 @@ function relayWith(send: Send): Parameters<typeof callInRegion>[0] {
   return (request) => send("CallRegion", request) as Promise<never>;
 }
 
-/** A region that does not know an operation rejects its relay as invalid. */
 function describeFailure(region: string, code: string, { message }: Error): string {
-  const ofEarlier = ["unknown_operation", "operation_unimplemented", "validation_failed"];
-  if (ofEarlier.includes(code)) {
-    return "It runs an earlier release. Repeat the retirement when it is upgraded.";
-  }
   if (code === "access_denied") return message;
   const forget = quotedCommand("region forget", region);
   return `${message.replace(/\.?$/, ".")} Repeat the retirement when it is back. If it is permanently lost, an administrator first runs ${forget}.`;

@@ -7,8 +7,7 @@
 // check passes does `setUp` write the login and the variables, in one batch, and then schedule the
 // rotation. If DB_URL has a wrong password, for example, no secret changes.
 //
-// The server alone judges the rotation (objections.ts). older-servers.ts has the fallbacks for the
-// releases that cannot.
+// The server alone judges the rotation (objections.ts).
 import type {
   AcceptObjectionsRequest,
   CheckRotationRequest,
@@ -16,14 +15,7 @@ import type {
   RotationFinding,
   SecretChange,
 } from "../../../generated/public-contract.ts";
-import { ignoreErrorCodes } from "../../environments/shared/read-definitions.ts";
 import { isOpenObjection } from "./objections.ts";
-import {
-  applyOnOlderServer,
-  cannotAccept,
-  judgeForOlderServer,
-  toCheckRequest,
-} from "./older-servers.ts";
 import type { RotationPlan } from "./rotation-setup.ts";
 
 export interface SetupCalls {
@@ -45,28 +37,24 @@ export interface SetupResult {
   readonly findings: readonly RotationFinding[];
   /** Names the objections that the operator must remove or accept. */
   readonly risks: readonly string[];
-  /** These keys must be stored with the login. They are absent if the region cannot store them. */
-  readonly acceptedKeys?: readonly string[] | undefined;
+  /** These keys must be stored with the login. */
+  readonly acceptedKeys: readonly string[];
 }
 
 /** Checks the plan before the operator agrees to it. Writes nothing to Holdfast or the database. */
-export async function checkPlan(
+export function checkPlan(
   plan: RotationPlan,
   calls: Pick<SetupCalls, "check">,
 ): Promise<SetupResult> {
-  const result = await checkUnsaved(plan, calls, { readOnly: true });
-  const sentence =
-    "The server runs an earlier release, so the database is checked only after you agree.";
-  return result ?? judgeForOlderServer(plan, [{ verdict: "untried", sentence }]);
+  return checkUnsaved(plan, calls, { readOnly: true });
 }
 
 /** Runs the full check, which may create a temporary database user, and then applies the plan. */
 export async function setUp(plan: RotationPlan, calls: SetupCalls): Promise<SetupResult> {
-  const checked = await checkUnsaved(plan, calls, { readOnly: false });
-  const changes = [...plan.loginChanges, ...plan.variableChanges];
-  if (checked?.outcome === "passed" && changes.length > 0) await calls.change(changes);
-  const result = checked ?? (await applyOnOlderServer(plan, calls));
+  const result = await checkUnsaved(plan, calls, { readOnly: false });
   if (result.outcome !== "passed") return result;
+  const changes = [...plan.loginChanges, ...plan.variableChanges];
+  if (changes.length > 0) await calls.change(changes);
   if (plan.days !== undefined) {
     await calls.schedule({
       secretId: plan.login,
@@ -75,34 +63,29 @@ export async function setUp(plan: RotationPlan, calls: SetupCalls): Promise<Setu
       rotateImmediately: false,
     });
   }
-  if (result.acceptedKeys) await calls.accept({ secretId: plan.login, keys: result.acceptedKeys });
+  await calls.accept({ secretId: plan.login, keys: result.acceptedKeys });
   return result;
 }
 
-/** Has the server check the plan without storing it. Returns undefined if the server cannot. */
+/** Has the server check the plan without storing it. */
 async function checkUnsaved(
   plan: RotationPlan,
   calls: Pick<SetupCalls, "check">,
   { readOnly }: { readonly readOnly: boolean },
-): Promise<SetupResult | undefined> {
+): Promise<SetupResult> {
   const { versions, kmsKeyId, tags } = plan.loginChanges[0] ?? {};
   const variables = plan.variableChanges.flatMap(({ name, versions: [version] = [] }) =>
     version?.secretString === undefined ? [] : { name, secretString: version.secretString },
   );
   const planned = { variables, accept: plan.accepted };
   const setup = { secretString: versions?.[0]?.secretString, kmsKeyId, tags, readOnly, planned };
-  // A server up to 0.6.0 ignores `setup` and looks for a stored login, which may not exist.
-  // `copiesOnly` keeps that server from contacting the database.
-  const request = { ...toCheckRequest(plan), setup, copiesOnly: true };
-  const response = await ignoreErrorCodes(["secret_not_found"], calls.check(request));
-  if (response?.isForSetup !== true) return undefined;
-  return response.canAccept === undefined
-    ? judgeForOlderServer(plan, response.findings)
-    : readJudgement(plan, response);
+  // Without `days`, the login keeps its rotation function, which the server then checks.
+  const named = plan.days !== undefined && { rotationLambdaArn: plan.functionName };
+  return readJudgement(plan, await calls.check({ secretId: plan.login, ...named, setup }));
 }
 
 function readJudgement(plan: RotationPlan, response: CheckRotationResponse): SetupResult {
-  const { canAccept, acceptedKeys } = response;
+  const { acceptedKeys } = response;
   const findings = response.findings
     .filter(({ verdict, objection }) => verdict !== "works" || objection?.isAccepted)
     .map((finding) => withOrder(plan, withRisk(plan, finding)))
@@ -110,13 +93,9 @@ function readJudgement(plan: RotationPlan, response: CheckRotationResponse): Set
   const failures = findings.filter(({ verdict }) => verdict === "fails");
   const risks = [...new Set(failures.flatMap(({ risk }) => risk ?? []))];
   if (failures.some(({ risk }) => risk === undefined)) {
-    return { outcome: "failed", findings, risks };
+    return { outcome: "failed", findings, risks, acceptedKeys };
   }
-  if (risks.length > 0) return { outcome: "has risks", findings, risks };
-  if (canAccept) return { outcome: "passed", findings, risks, acceptedKeys };
-  const hasOtherAddress = findings.some(({ objection }) => objection?.code === "other_address");
-  if (hasOtherAddress) return { outcome: "failed", findings: [...findings, cannotAccept], risks };
-  return { outcome: "passed", findings: [...findings, notGuarded], risks };
+  return { outcome: risks.length > 0 ? "has risks" : "passed", findings, risks, acceptedKeys };
 }
 
 function findUnusedAcceptances(
@@ -138,15 +117,9 @@ function withRisk(plan: RotationPlan, finding: RotationFinding): RotationFinding
 }
 
 /** The server suggests a reference to the login, which a first set-up has yet to create. */
-function withOrder({ login, undo }: RotationPlan, finding: RotationFinding): RotationFinding {
+function withOrder({ login, isNew }: RotationPlan, finding: RotationFinding): RotationFinding {
   const isCopy = isOpenObjection(finding) && finding.objection?.code === "copy";
-  if (!isCopy || undo.action !== "delete") return finding;
+  if (!isCopy || !isNew) return finding;
   const order = `${login} exists only after the set-up, so accept this objection now, and replace the copy before the first rotation.`;
   return { ...finding, sentence: `${finding.sentence} ${order}` };
 }
-
-const notGuarded = {
-  verdict: "untried",
-  sentence:
-    "The region is being upgraded, so its scheduled rotations will not wait for a later copy. Repeat the set-up after the upgrade.",
-};

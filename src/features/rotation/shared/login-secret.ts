@@ -99,8 +99,7 @@ export function planLoginSecret(
     variablesAt(each).some((one) => choices.accept?.includes(one)),
   );
   const sameServer = entries.filter((each) => !untried.includes(each));
-  // Do not write a rotated login only to add `sameServer: []`. A write ends a rotation in progress,
-  // and on a server up to 0.8.0 it postpones the next one.
+  // Do not write a rotated login only to add `sameServer: []`. A write ends a rotation in progress.
   const addsOnlyEmptyList = !isMoved && !wanted["sameServer"] && sameServer.length === 0;
   const fields = existing?.isRotated && addsOnlyEmptyList ? wanted : { ...wanted, sameServer };
 
@@ -127,7 +126,7 @@ export function planLoginSecret(
   };
 }
 
-export function valueUpdate(name: string, secretString: string): SecretChange {
+function valueUpdate(name: string, secretString: string): SecretChange {
   return { name, action: "update", versions: [{ secretString }] };
 }
 

@@ -46,20 +46,16 @@ export interface PlannedSetup {
   readonly accepted: readonly string[];
 }
 
-export interface Proof {
-  /** Warnings for the operator, which do not stop the set-up. */
-  readonly notes: readonly string[];
-  /** The secrets in which the proof has recognized a login, of this account or of another. */
-  readonly explained: readonly string[];
-}
-
 /** The environment's resolved variables at one point in time, and the logins among them. */
 interface State extends Evaluation {
   readonly logins: ReadonlyMap<string, Login>;
 }
 
-/** Throws `SetupRejected` at the first variable that breaks one of the four rules above. */
-export function prove(sources: Sources, setup: PlannedSetup): Proof {
+/**
+ * Returns warnings for the operator, which do not stop the set-up. Throws `SetupRejected` at the
+ * first variable that breaks one of the four rules above.
+ */
+export function prove(sources: Sources, setup: PlannedSetup): readonly string[] {
   return new Prover(sources, setup).prove();
 }
 
@@ -100,20 +96,18 @@ class Prover {
     this.#otherLogins = others.filter((login) => !alreadyFollows(login));
   }
 
-  prove(): Proof {
+  prove(): readonly string[] {
     const { account } = this.#secret;
     const { variables, values, unknown } = this.#before;
     for (const login of this.#ownLogins) this.#checkOwnLogin(login);
     for (const login of this.#otherLogins) this.#checkOtherLogin(login);
     const logins = [...this.#ownLogins, ...this.#otherLogins];
     const checked = new Set(logins.map(({ variable }) => variable));
-    const explained: string[] = [];
     for (const [name, { secret }] of variables) {
       if (secret.name === this.#secret.name || !values.has(name)) continue;
       const stored = storedAccount(values.get(name));
       const storesOtherAccount = stored !== undefined && !isSameAccount(account, stored);
-      if (checked.has(name) || storesOtherAccount) explained.push(secret.name);
-      else this.#checkNoCopy(name);
+      if (!checked.has(name) && !storesOtherAccount) this.#checkNoCopy(name);
       if (account.alternates) this.#checkNoOldUser(name);
       this.#checkRestUnchanged(name);
     }
@@ -121,7 +115,7 @@ class Prover {
       const names = [...unknown].join(", ");
       this.#notes.push(`Not checked in ${this.#folder}: ${names}, whose values are not known.`);
     }
-    return { notes: this.#notes, explained };
+    return this.#notes;
   }
 
   #reject(name: string, problem: string, advice: string): never {

@@ -11,11 +11,10 @@
 // the environments that could not be checked. apply-setup.ts carries the plan out.
 import { samePasswordPrefix } from "../../../contract/same-password.ts";
 import type { SecretChange } from "../../../generated/public-contract.ts";
-import { assert } from "../../../base/assert.ts";
 import { formatAddress, type Account } from "../../environments/shared/login-account.ts";
 import { planConversion } from "./conversion.ts";
 import { Evaluation, type Sources } from "../../environments/shared/what-if.ts";
-import { prove, type PlannedSetup, type Proof } from "./proof.ts";
+import { prove, type PlannedSetup } from "./proof.ts";
 import {
   readSources,
   requireCommonProtection,
@@ -25,16 +24,10 @@ import {
 } from "./surroundings.ts";
 import { setupVersionPrefix } from "./setup-version.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
-import { nameOf } from "../../../contract/references.ts";
 import type { Step } from "../../environments/shared/changes.ts";
 import { fetchDefinitions } from "../../environments/shared/read-definitions.ts";
 import { reachedAmong } from "../../environments/shared/reach.ts";
-import {
-  planLoginSecret,
-  valueUpdate,
-  type LoginChoices,
-  type LoginSecret,
-} from "./login-secret.ts";
+import { planLoginSecret, type LoginChoices, type LoginSecret } from "./login-secret.ts";
 import { lastFolder } from "../../environments/shared/variables.ts";
 import { listVisibleSyncs, type SyncClient } from "../../environments/shared/visible-syncs.ts";
 import { oldPasswordWarning } from "../../syncs/shared/words.ts";
@@ -59,26 +52,12 @@ export interface RotationPlan extends Pick<LoginSecret, "variablesAtAliases" | "
   readonly loginChanges: readonly SecretChange[];
   /** The changes that make the variables refer to the login's secret. */
   readonly variableChanges: readonly SecretChange[];
-  /**
-   * This refers to the variable for which the operator requested the set-up, for example
-   * `{{holdfast:shop/prod/DB_URL}}`. If another secret holds a copy of the password, a message
-   * suggests this reference as the replacement.
-   */
-  readonly reference: string;
-  /** Whether the database has other addresses, such as a connection pooler's. */
-  readonly hasAliases: boolean;
   /** The names of the objections that the operator accepts. */
   readonly accepted: readonly string[];
   /** Whether the login had a rotation before this set-up. */
   readonly isRotated: boolean;
-  /** The change that reverts `loginChanges`. */
-  readonly undo: SecretChange;
-  /**
-   * Names the secrets whose logins the plan has already checked. A server up to 0.7.0 searches
-   * for copies before the variables are converted, so it may still find the password in these
-   * secrets. The set-up ignores those findings.
-   */
-  readonly explained: ReadonlySet<string>;
+  /** Whether the set-up creates the login's secret. */
+  readonly isNew: boolean;
 }
 
 export interface PlanCalls {
@@ -107,8 +86,10 @@ export async function planRotation(
 
   const accepted = choices.accept ?? [];
   const setup = { login, changes, accepted };
-  const ownProof = prove(sources, setup);
-  const proofs = [ownProof, ...(await proveInOtherEnvironments(folder.prefix, setup, calls))];
+  const proofNotes = [
+    ...prove(sources, setup),
+    ...(await proveInOtherEnvironments(folder.prefix, setup, calls)),
+  ];
 
   const variableChanges = changes
     .filter(({ name }) => name !== login.name)
@@ -133,7 +114,7 @@ export async function planRotation(
     ...(variableChanges.length > 0 ? conversionNotes(login.name) : []),
     ...loginNotes(login),
     ...(await warnOfSyncs(calls.client, login.name)),
-    ...new Set(proofs.flatMap((proof) => proof.notes)),
+    ...new Set(proofNotes),
     ...(hiddenCount > 0 ? [hiddenEnvironmentsNote(hiddenCount)] : []),
   ];
   return {
@@ -146,14 +127,9 @@ export async function planRotation(
     variableChanges,
     variablesAtAliases: login.variablesAtAliases,
     untriedVariables: login.untriedVariables,
-    hasAliases: Boolean(account.aliases?.length),
     accepted,
     isRotated,
-    reference: referenceTo(before, variable),
-    undo: existing
-      ? valueUpdate(login.name, existing.value)
-      : { name: login.name, action: "delete", forceDeleteWithoutRecovery: true },
-    explained: new Set(proofs.flatMap((proof) => proof.explained)),
+    isNew: existing === undefined,
   };
 }
 
@@ -171,12 +147,6 @@ function withVersionId({ versions, ...change }: SecretChange, prefix: string): S
   return { ...change, versions: versions?.map((each) => ({ ...each, versionId })) };
 }
 
-function referenceTo({ variables }: Evaluation, name: string): string {
-  const variable = variables.get(name);
-  assert(variable !== undefined, "planLoginSecret rejects a variable that does not exist");
-  return `{{holdfast:${nameOf({ secretId: variable.secret.name, key: variable.key })}}}`;
-}
-
 /**
  * Proves the set-up in each other environment that includes or uses the login or a changed secret.
  * An environment that cannot be read does not stop the set-up, but gets a note in the plan.
@@ -185,10 +155,10 @@ async function proveInOtherEnvironments(
   ownPrefix: string,
   setup: PlannedSetup,
   { client, lists }: PlanCalls,
-): Promise<Proof[]> {
-  const proofs: Proof[] = [];
+): Promise<string[]> {
+  const notes: string[] = [];
   const noteUnchecked = (what: string): void => {
-    proofs.push({ notes: [`Not checked: ${what}.`], explained: [] });
+    notes.push(`Not checked: ${what}.`);
   };
   const secretNames = [setup.login.name, ...setup.changes.map(({ name }) => name)];
   const definitions = await fetchDefinitions(client, {}).catch(() => undefined);
@@ -201,10 +171,10 @@ async function proveInOtherEnvironments(
   for (const environment of environments) {
     const label = environment.name ?? environment.folders?.join(" + ");
     const sources = await readSources(client, environment).catch(() => undefined);
-    if (sources) proofs.push(prove(sources, setup));
+    if (sources) notes.push(...prove(sources, setup));
     else noteUnchecked(`${label}, which could not be read`);
   }
-  return proofs;
+  return notes;
 }
 
 async function warnOfSyncs(client: SyncClient, secret: string): Promise<string[]> {

@@ -13,7 +13,6 @@ import {
 import { parseDefinition } from "../../../../src/contract/environment-definition.ts";
 import { evaluate, Evaluator } from "../../../../src/features/environments/shared/evaluator.ts";
 import type { LoadedFolder } from "../../../../src/features/environments/shared/load.ts";
-import { lockedOutBy } from "../../../../src/features/environments/shared/locked-out.ts";
 import { withUses } from "../../../../src/features/environments/shared/outside.ts";
 import { preparePromotion } from "../../../../src/features/environments/shared/promotion.ts";
 import {
@@ -76,22 +75,6 @@ describe("a plan for an environment", () => {
     assert.deepEqual(deleted(folder({ A: "1" }, { isLeased: true })), ["d1"]);
     assert.equal(deleted({ ...filled(1), isPartial: true }), "access_denied");
     assert.equal(deleted(filled(500)), "command_failed");
-  });
-
-  it("says that it cannot check the readers of an empty or a large source", async () => {
-    for (const count of [0, 50, 51]) {
-      const client: object = {
-        checkPermissions: async () => ({ allowed: [true] }),
-        listSecretAccess: async () => ({ entries: [] }),
-        getEnvironment: async () => ({ folders: [filled(count)] }),
-      };
-      const subject: object = { client, home: "qa/", folders: [filled(1)], variables: new Map() };
-      const { notes } = await lockedOutBy(subject as DefinitionSubject, {
-        ...emptyDefinition,
-        include: ["dev/"],
-      });
-      assert.equal(notes.length, count === 50 ? 0 : 1);
-    }
   });
 
   it("neither promotes a manual mark as a setting, nor prints that value", () => {

@@ -1,4 +1,4 @@
-// What a rotation set-up converts, rejects and takes back, without a server or a database.
+// What a rotation set-up converts, rejects and writes, without a server or a database.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { samePasswordPrefix } from "../../../../src/contract/same-password.ts";
@@ -265,84 +265,50 @@ describe("the plan of a rotation set-up", () => {
     assert.deepEqual((await Promise.all(plans)).map(isOff), [false, false, true, true]);
   });
 
-  it("updates only the version of a login that it has read, and can put that back", async () => {
-    const { loginChanges, undo } = await planFor({ db: loginOf() }, alternating);
+  it("updates only the version of a login that it has read", async () => {
+    const { loginChanges } = await planFor({ db: loginOf() }, alternating);
     assert.deepEqual(
-      [loginChanges.map((each) => each.expectedVersionId), undo.versions],
-      [["1"], [{ secretString: loginOf() }]],
+      loginChanges.map((each) => each.expectedVersionId),
+      ["1"],
     );
   });
 });
 
 describe("carrying out a rotation set-up", () => {
-  const copy = (verdict: string, name = "job/URL") => [{ verdict, copy: name }];
-  const cases: [what: string, RotationFinding[], calls: string, Choices?][] = [
-    ["a converted copy", copy("fails", "app/DB_URL"), "update?, schedule: passed"],
-    ["a failed check", [{ verdict: "fails" }], "erase: failed"],
-    ["a copy elsewhere", copy("fails"), "erase: has risks"],
-    ["a possible copy", copy("untried"), "update?, schedule: passed"],
-    [
-      "a possible copy behind a pooler",
-      copy("untried"),
-      "erase: has risks",
-      { sameServer: ["DB_URL"] },
-    ],
-  ];
-
-  /** Returns the calls and the outcome. `erase` allows no recovery, and `?` expects a version. */
-  async function trace(
-    findings: RotationFinding[],
-    failing: string[],
-    choices?: Choices,
-    { values = {}, isForSetup = false } = {},
-  ) {
+  /** Returns the calls and the outcome. `?` marks a change that expects a version. */
+  async function trace(findings: RotationFinding[] | Error, values: Values = {}): Promise<string> {
     const calls: string[] = [];
-    const call = (name: string) => {
-      calls.push(name);
-      return failing.includes(name)
-        ? Promise.reject(new Error(name))
-        : Promise.resolve({ findings, isForSetup, acceptedKeys: [] });
-    };
-    const { outcome } = await setUp(await planFor(values, choices), {
-      change: (changes) =>
-        call(
-          changes
-            .map((each) =>
-              each.forceDeleteWithoutRecovery
-                ? "erase"
-                : each.action + (each.expectedVersionId ? "?" : ""),
-            )
-            .join("+"),
+    const { outcome } = await setUp(await planFor(values), {
+      change: async (changes) =>
+        calls.push(
+          changes.map((each) => each.action + (each.expectedVersionId ? "?" : "")).join("+"),
         ),
-      check: ({ setup }) =>
-        setup && !isForSetup ? Promise.resolve({ findings: [], acceptedKeys: [] }) : call("check"),
-      accept: () => call("accept"),
-      schedule: (request: { rotateImmediately: boolean }) =>
-        call(request.rotateImmediately ? "rotate" : "schedule"),
+      async check() {
+        calls.push("check");
+        if (findings instanceof Error) throw findings;
+        return { findings, acceptedKeys: [] };
+      },
+      accept: async () => calls.push("accept"),
+      schedule: async (request: { rotateImmediately: boolean }) =>
+        calls.push(request.rotateImmediately ? "rotate" : "schedule"),
     }).catch(() => ({ outcome: "error" }));
     return `${calls.join(", ")}: ${outcome}`;
   }
 
-  for (const [what, findings, calls, choices] of cases) {
-    it(`follows ${what} with ${calls}`, async () => {
-      assert.equal(await trace(findings, [], choices), `create, check, ${calls}`);
-    });
-  }
-
-  it("writes one batch after the check, if the server takes an unsaved login", async () => {
-    const current = (findings: RotationFinding[]) => trace(findings, [], {}, { isForSetup: true });
-    assert.equal(await current([]), "check, create+update?, schedule: passed");
-    assert.equal(await current(copy("fails")), "check: has risks");
+  it("writes one batch after the check", async () => {
+    assert.equal(await trace([]), "check, create+update?, schedule, accept: passed");
   });
 
-  it("takes the login back after an error, on condition that no variable has changed", async () => {
-    assert.equal(await trace([], ["check", "erase"]), "create, check, erase, delete: error");
-    assert.equal(await trace([], ["update?"]), "create, check, update?, update?+erase: error");
+  it("writes nothing while a copy is not accepted", async () => {
+    const objection = { code: "copy", acceptAs: "job/URL" };
+    assert.equal(await trace([{ verdict: "fails", objection }]), "check: has risks");
+  });
+
+  it("writes nothing after an error of the check", async () => {
+    assert.equal(await trace(new Error("lost")), "check: error");
   });
 
   it("neither rewrites nor reschedules a login that is already rotated", async () => {
-    const values = { ROTATED: loginOf() };
-    assert.equal(await trace([], [], {}, { values }), "check, update?: passed");
-    assert.equal(await trace([], ["check"], {}, { values }), "check: error");
+    assert.equal(await trace([], { ROTATED: loginOf() }), "check, update?, accept: passed");
   });
 });
