@@ -51,16 +51,14 @@ export async function introduceRegions(
 ): Promise<void> {
   using host = clientOf(home, one, changeMs);
   using guest = clientOf(home, other, changeMs);
-  const [here, there] = await Promise.all(
-    [host, guest].map((each) => each.regions("ListRegions", {})),
-  );
+  const [here, there] = await Promise.all([host, guest].map((each) => each.listRegions({})));
   const isKnown = (known: typeof here, wanted: typeof there): boolean =>
     known?.regions.some(({ clusterId }) => clusterId === wanted?.clusterId) === true;
   if (isKnown(here, there) && isKnown(there, here)) return;
   const statuses = await Promise.all([host, guest].map((each) => each.clusterStatus()));
   if (statuses.some(({ hold }) => hold !== undefined)) return;
-  const { ticket = "" } = await host.regions("InviteRegion", {});
-  await guest.regions("JoinRegion", { ticket });
+  const { ticket = "" } = await host.inviteRegion({});
+  await guest.joinRegion({ ticket });
 }
 
 const retryMs = 200;

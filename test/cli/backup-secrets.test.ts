@@ -80,10 +80,10 @@ describe("the backup commands", () => {
     await using face = grpcFace(whole.grpc, { ...reach, token });
     await untilServing(face);
     admin = new HoldfastClient({ ...reach, token });
-    await admin.access("CreatePrincipal", { principal: "user/alice" });
-    const made = await admin.access("CreateToken", { principal: "user/alice" });
+    await admin.createPrincipal({ principal: "user/alice" });
+    const made = await admin.createToken({ principal: "user/alice" });
     aliceClient = new HoldfastClient({ ...reach, token: made.token ?? "" });
-    keyId = (await admin.keys.createKey({ aliasName: "alias/pay" })).keyMetadata?.keyId ?? "";
+    keyId = (await admin.createKey({ aliasName: "alias/pay" })).keyMetadata?.keyId ?? "";
     for (const name of ["db", "db2", "changed", "guarded"]) {
       const tags = [{ key: "team", value: "pay" }];
       await admin.createSecret({ name, kmsKeyId: keyId, tags, secretString: `old ${name}` });
@@ -375,7 +375,7 @@ describe("the backup commands", () => {
           { Effect: "Allow", Action: "*", Resource: "*" },
           { Effect: "Deny", Action, Resource },
         );
-        await admin.access("PutPolicy", {
+        await admin.putPolicy({
           policyName: "own",
           holder: "user/alice",
           policyDocument: document,

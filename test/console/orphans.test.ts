@@ -34,7 +34,7 @@ describeConsole(
     }
 
     before("replicate the environments", async () => {
-      await harness.client.regions("ProtectRegion", { to: standby, standby: true });
+      await harness.client.protectRegion({ to: standby, standby: true });
       assert.match(await type(`region identities share ${standby}`), /^0 /);
       assert.match(await type(`region identities follow ${primary} --yes`, standby), /^0 /);
       for (const app of apps) {

@@ -346,7 +346,7 @@ describeConsole(
     });
 
     it("gets an HTTPS webhook's signing key, and the command for the standby", async () => {
-      await harness.client.regions("ProtectRegion", { to: standby, standby: true });
+      await harness.client.protectRegion({ to: standby, standby: true });
       await using receiver = await WebhookReceiver.start();
       const page = await open("Webhooks");
       await button(page, "Create webhook").click();

@@ -154,7 +154,7 @@ describeConsole(
 
     it("marks the active region, and warns while that may have been replaced", async () => {
       const [west, europe] = [harness.clientFor({}), harness.clientFor({ region: standby })];
-      await europe.regions("FollowIdentities", { region: primary });
+      await europe.followIdentities({ region: primary });
       for (const region of [standby, primary]) await harness.fleet.stop(partOf(region), "at_once");
       await start(primary);
       const page = await harness.open("/regions");
@@ -167,7 +167,7 @@ describeConsole(
       await expectBalancerWarning();
 
       await until("the switchover is complete", () =>
-        west.regions("SwitchOver", { to: standby }).then(
+        west.switchOver({ to: standby }).then(
           ({ complete }) => complete === true,
           () => false,
         ),

@@ -75,7 +75,7 @@ async function comeHome(far: FarRegions, secretId: string): Promise<void> {
     await until(`${region} was heard`, () => isHeard(far.client(region)));
   }
   for (const region of far.replicas) {
-    const compared = await far.client(home).regions("CompareRegion", { region });
+    const compared = await far.client(home).compareRegion({ region });
     assert.deepEqual(compared, { repaired: 0, stranded: [], undecided: [], unchecked: [] });
   }
 }

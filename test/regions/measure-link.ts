@@ -107,7 +107,7 @@ export async function measureCut(
     const secretId = `cut/${number % secrets}`;
     await far.client(home).putSecretValue({ secretId, secretString: `change ${number}` });
     if (number % 500 !== 499) return;
-    const { regions } = await far.client(home).regions("ListRegions", {});
+    const { regions } = await far.client(home).listRegions({});
     owedMost = Math.max(owedMost, ...regions.map(({ owed = 0 }) => owed));
   });
   await pause(Math.max(0, cutAt + minutes * 60_000 - performance.now()));

@@ -19,7 +19,7 @@ export async function measureProtect(far: FarRegions, secrets: number): Promise<
   };
   await inLanes(secrets, create, 64);
   console.log(`Created ${secrets} secrets.`);
-  await far.client(other).regions("FollowIdentities", { region: home });
+  await far.client(other).followIdentities({ region: home });
 
   const [protect] = await Promise.all([
     timed(far, home, ["protect", "--to", other]),

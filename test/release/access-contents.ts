@@ -99,8 +99,8 @@ async function writeGuardedSecrets({ admin, cli }: Writer): Promise<void> {
   const root = allow("kms:*", { Principal: { AWS: `${iam}:root` } });
   const anyone = { Principal: { AWS: "*" } };
   const policy = policyText(root, allow("kms:Decrypt", { ...anyone, Condition: inTeam }));
-  const { keyMetadata: { keyId = "" } = {} } = await admin.keys.createKey({ policy });
-  await admin.keys.createAlias({ aliasName: "alias/team", targetKeyId: keyId });
+  const { keyMetadata: { keyId = "" } = {} } = await admin.createKey({ policy });
+  await admin.createAlias({ aliasName: "alias/team", targetKeyId: keyId });
   await cli("secret create team/keyed --kms-key alias/team --value=keyed");
 
   await cli("secret create team/guarded --value=guarded");

@@ -100,8 +100,8 @@ describe("what release 0.1.0 stored", () => {
     await assertGuestAccess(home.path);
 
     // The regions have new addresses and CAs here, which takes a new introduction.
-    const { ticket = "" } = await primary.regions("InviteRegion", {});
-    await replica.regions("JoinRegion", { ticket });
+    const { ticket = "" } = await primary.inviteRegion({});
+    await replica.joinRegion({ ticket });
     const secretId = "app/replicated";
     await primary.putSecretValue({ secretId, secretString: "newer", versionStages: [] });
     await until(

@@ -113,7 +113,7 @@ export async function observeLevel15(team: Team): Promise<unknown> {
   using admin = team.clientOf(team.environment);
   const { people } = await admin.listPeople({});
   const { nextRotationDate, versions } =
-    (await admin.keys.describeKey({ keyId: key })).keyMetadata ?? {};
+    (await admin.describeKey({ keyId: key })).keyMetadata ?? {};
   const { settings, leases } = await admin.listLeases({ secretId: leased });
   const reads: Record<string, string[]> = {};
   for (const name of ["member", "lead"] as const) {

@@ -110,7 +110,7 @@ export async function observeTeam(team: Team): Promise<unknown> {
     grants: await admin.listGrants({}),
     rules: await admin.listApprovalRules({}),
     requests: await admin.listAccessRequests({}),
-    providers: await admin.access("ListIdentityProviders", {}),
+    providers: await admin.listIdentityProviders({}),
   };
   const reads: Record<string, readonly string[]> = {};
   for (const name of Object.keys(groupsOf) as Member[]) reads[name] = await readableBy(team, name);

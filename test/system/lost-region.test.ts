@@ -53,8 +53,8 @@ async function createApplication(on: Machine, keyArn: string): Promise<Credentia
   const principal = "user/app";
   await admin.createPrincipal({ principal });
   const policyDocument = JSON.stringify({ Version: "2012-10-17", Statement });
-  await admin.access("PutPolicy", { holder: principal, policyName: "app", policyDocument });
-  const { accessKeyId, secretAccessKey } = await admin.access("CreateAccessKey", { principal });
+  await admin.putPolicy({ holder: principal, policyName: "app", policyDocument });
+  const { accessKeyId, secretAccessKey } = await admin.createAccessKey({ principal });
   assert.ok(accessKeyId !== undefined && secretAccessKey !== undefined);
   return { accessKeyId, secretAccessKey };
 }

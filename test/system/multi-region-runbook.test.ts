@@ -136,9 +136,9 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
       Statement: { Effect: "Allow", Action: "*", Resource },
     });
     const principal = "user/app";
-    await america.access("CreatePrincipal", { principal });
-    await america.access("PutPolicy", { holder: principal, policyName: "own", policyDocument });
-    const key = await america.access("CreateAccessKey", { principal });
+    await america.createPrincipal({ principal });
+    await america.putPolicy({ holder: principal, policyName: "own", policyDocument });
+    const key = await america.createAccessKey({ principal });
     credentials = {
       accessKeyId: key.accessKeyId ?? "",
       secretAccessKey: key.secretAccessKey ?? "",
@@ -201,7 +201,7 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
     await until("the metric shows it", async () => (await metricsOf(lost)).includes(finding));
     assert.match(await metricsOf(lost), /^holdfast_region_ready\{region="eu-west-1"\} 0$/m);
     await until("the other region knows", async () => {
-      const { findings } = await europe.regions("FailOver", { dryRun: true });
+      const { findings } = await europe.failOver({ dryRun: true });
       return findings.some(({ kind }) => kind === "failed_replica");
     });
   });
@@ -243,7 +243,7 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
     await fleet.start({ kind: "region", region: lost });
     await fleet.waitReady({ part: { kind: "region", region: lost } });
     await until("the region has caught up", () => isHeard(europe));
-    await america.regions("CompareRegion", { region: survivor });
+    await america.compareRegion({ region: survivor });
 
     await follow("Fail back", "failback");
     await untilReading();

@@ -47,10 +47,10 @@ function responseTo(caller: Machine, server: Machine, port: number, request = ""
 async function link(source: Machine, follower: Machine): Promise<void> {
   using inviting = clientOf(source);
   using joining = clientOf(follower);
-  const { ticket = "" } = await inviting.regions("InviteRegion", {});
-  await joining.regions("JoinRegion", { ticket });
-  await inviting.regions("ShareIdentities", { region: "us-east-1" });
-  await joining.regions("FollowIdentities", { region: "eu-west-1" });
+  const { ticket = "" } = await inviting.inviteRegion({});
+  await joining.joinRegion({ ticket });
+  await inviting.shareIdentities({ region: "us-east-1" });
+  await joining.followIdentities({ region: "eu-west-1" });
   follower.environment["HOLDFAST_TOKEN"] = source.environment["HOLDFAST_TOKEN"] ?? "";
 }
 

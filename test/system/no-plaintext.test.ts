@@ -142,16 +142,16 @@ describe("a value in the clear", () => {
       token: environment["HOLDFAST_TOKEN"] ?? "",
     });
     const principal = "user/stolen";
-    await client.access("CreatePrincipal", { principal });
-    const { token: bearer = "" } = await client.access("CreateToken", { principal });
-    const { secretAccessKey = "" } = await client.access("CreateAccessKey", { principal });
+    await client.createPrincipal({ principal });
+    const { token: bearer = "" } = await client.createToken({ principal });
+    const { secretAccessKey = "" } = await client.createAccessKey({ principal });
     // Its id is no secret, and stands in the records.
     const [, , secretOfToken = ""] = bearer.split("_");
     assert.deepEqual([secretOfToken.length, secretAccessKey.length], [43, 40]);
     canaries.push({ name: "a token", bytes: Buffer.from(secretOfToken) });
     canaries.push({ name: "an access key", bytes: Buffer.from(secretAccessKey) });
 
-    await client.keys.createKey({ aliasName: "alias/own" });
+    await client.createKey({ aliasName: "alias/own" });
     const value = canary("a value under a key of its own");
     const name = "under-own-key";
     const kmsKeyId = "alias/own";

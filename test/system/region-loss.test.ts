@@ -45,7 +45,7 @@ describe("a region that is lost while it is written to", () => {
   };
   const failover = ["failover", "--from", lost, "--to", survivor, "--yes"];
   const isKnown = async (principal: string, region: string): Promise<boolean> => {
-    const { principals } = await clientOf(region).access("ListPrincipals", {});
+    const { principals } = await clientOf(region).listPrincipals({});
     return principals.some((known) => known.principal === principal);
   };
   const signal = async (region: string, name: NodeJS.Signals): Promise<void> => {
@@ -78,14 +78,14 @@ describe("a region that is lost while it is written to", () => {
       const addReplicaRegions = [{ region: survivor }, { region: bystander }];
       await clientOf(lost).createSecret({ name, secretString: "first", addReplicaRegions });
     }
-    await clientOf(lost).access("CreatePrincipal", { principal: "user/alice" });
+    await clientOf(lost).createPrincipal({ principal: "user/alice" });
     for (const region of [survivor, bystander]) {
-      await clientOf(lost).regions("ShareIdentities", { region });
-      await clientOf(region).regions("FollowIdentities", { region: lost });
+      await clientOf(lost).shareIdentities({ region });
+      await clientOf(region).followIdentities({ region: lost });
       await until(`${region} knows everybody`, () => isKnown("user/alice", region));
     }
     await until("the survivor knows whom to tell", async () => {
-      const { identityRegions } = await clientOf(survivor).regions("ListRegions", {});
+      const { identityRegions } = await clientOf(survivor).listRegions({});
       return identityRegions.includes(bystander);
     });
     await until("every secret is copied", () => isHeard(clientOf(lost)));
@@ -130,7 +130,7 @@ describe("a region that is lost while it is written to", () => {
     assert.equal(report.From, lost);
     using ofLost = clientFrom(lost);
     await ofLost.putSecretValue({ secretId: arn, secretString: "after" });
-    await clientOf(survivor).access("CreatePrincipal", { principal: "user/bob" });
+    await clientOf(survivor).createPrincipal({ principal: "user/bob" });
     await until("the third region follows the new home", () => isKnown("user/bob", bystander));
     await until("it has the new value", async () => {
       const { secretString } = await clientOf(bystander).getSecretValue({ secretId: "app/0" });
@@ -175,13 +175,13 @@ describe("a region that is lost while it is written to", () => {
     await until("all have the same", () => isHeard(clientOf(lost)));
 
     for (const region of [survivor, bystander]) {
-      const compared = await clientOf(lost).regions("CompareRegion", { region });
+      const compared = await clientOf(lost).compareRegion({ region });
       assert.deepEqual(compared, { repaired: 0, stranded: [], undecided: [], unchecked: [] });
       const { secretString } = await clientOf(region).getSecretValue({ secretId: "app/0" });
       assert.equal(secretString, "at home");
     }
     await until("its word on identities counts again", async () => {
-      const { identityHome } = await clientOf(lost).regions("ListRegions", {});
+      const { identityHome } = await clientOf(lost).listRegions({});
       return identityHome === lost && (await isKnown("user/bob", lost));
     });
   });

@@ -68,10 +68,10 @@ export async function orphanValues(
   const kept = new Map<string, string | undefined>();
   let page: { readonly after?: string } | undefined = {};
   while (page !== undefined) {
-    const found: ListOrphansResponse = await client.regions("ListOrphans", { prefix, ...page });
+    const found: ListOrphansResponse = await client.listOrphans({ prefix, ...page });
     for (const { id, versionId } of found.orphans) {
       if (versionId === undefined || id === undefined) continue;
-      kept.set(versionId, (await client.regions("GetOrphan", { id })).secretString);
+      kept.set(versionId, (await client.getOrphan({ id })).secretString);
     }
     page = found.next === undefined ? undefined : { after: found.next };
   }
@@ -80,6 +80,6 @@ export async function orphanValues(
 
 /** Whether every other region has heard everything. */
 export async function isHeard(client: HoldfastClient): Promise<boolean> {
-  const { regions } = await client.regions("ListRegions", {});
+  const { regions } = await client.listRegions({});
   return regions.every(({ owed, trouble }) => owed === 0 && trouble === undefined);
 }

@@ -37,9 +37,9 @@ describe("the backup of a lost region", () => {
     other.loadAdminEnv();
     using lost = clientOf(first);
     using joining = clientOf(other);
-    const { ticket = "" } = await lost.regions("InviteRegion", {});
-    await joining.regions("JoinRegion", { ticket });
-    await lost.regions("ShareIdentities", { region: "us-east-1" });
+    const { ticket = "" } = await lost.inviteRegion({});
+    await joining.joinRegion({ ticket });
+    await lost.shareIdentities({ region: "us-east-1" });
     await other.output("holdfast region identities follow eu-west-1 --yes");
     other.environment["HOLDFAST_TOKEN"] = first.environment["HOLDFAST_TOKEN"] ?? "";
     using survivor = clientOf(other);
@@ -66,7 +66,7 @@ describe("the backup of a lost region", () => {
     await survivor.putSecretValue({ secretId: "replicated", secretString: "mistake" });
 
     await other.output(`${restore} replicated && ${restore} moved`);
-    await survivor.regions("SetStandIn", { region: "eu-west-1", enabled: true });
+    await survivor.setStandIn({ region: "eu-west-1", enabled: true });
     await other.output(`${restore} stood-in`);
 
     const local = moved.replace("eu-west-1", "us-east-1");

@@ -100,13 +100,13 @@ async function adapted(
   const { backup, arn, settings, resourcePolicy } = secret;
   const from = backup.region;
   if (from === region) return { secret, notes: [] };
-  const { regions } = await client.regions("ListRegions", {});
+  const { regions } = await client.listRegions({});
   if (!regions.some((each) => each.region === from)) {
     throw rejected(`the backup is of ${from}, which is not linked with this region, ${region}`);
   }
   const kmsKeyId = settings.kmsKeyId && arnIn(settings.kmsKeyId, from, region);
   const keyed = { ...secret, settings: { ...settings, kmsKeyId } };
-  const { standsInFor } = await client.regions("ListProtection", {});
+  const { standsInFor } = await client.listProtection({});
   if (standsInFor.includes(from)) {
     const note = `${region} serves it in place of ${from}, and a failback takes it there.`;
     return { secret: keyed, notes: [note] };

@@ -91,10 +91,10 @@ describe("callers of a real node", () => {
     for (const name of askedSecrets) {
       await client.createSecret({ name, secretString: "hunter2", tags: [teamOfSecrets] });
     }
-    await client.access("CreatePrincipal", { principal: "user/target" });
+    await client.createPrincipal({ principal: "user/target" });
     const Principal = { AWS: home.account };
     const trustPolicy = policyText({ Effect: "Allow", Principal, Action: "sts:AssumeRole" });
-    await client.access("CreatePrincipal", { principal: "role/target", trustPolicy });
+    await client.createPrincipal({ principal: "role/target", trustPolicy });
   });
 
   after(async () => {
@@ -133,22 +133,22 @@ describe("callers of a real node", () => {
     },
     "a user who was disabled": async () => {
       const { principal, token } = await callers.user(everything);
-      await client.access("UpdatePrincipal", { principal, disabled: true });
+      await client.updatePrincipal({ principal, disabled: true });
       return bearer(token);
     },
     "a user whose token is off": async () => {
       const { principal, token, tokenId } = await callers.user(everything);
-      await client.access("UpdateToken", { principal, tokenId, active: false });
+      await client.updateToken({ principal, tokenId, active: false });
       return bearer(token);
     },
     "a user whose token was taken away": async () => {
       const { principal, token, tokenId } = await callers.user(everything);
-      await client.access("DeleteToken", { principal, tokenId });
+      await client.deleteToken({ principal, tokenId });
       return bearer(token);
     },
     "whoever was in a session that was ended": async () => {
       const { principal, token } = await callers.session([everything]);
-      await client.access("EndSessions", { principal });
+      await client.endSessions({ principal });
       return bearer(token);
     },
     "whoever shows the session token alone": async () => {
@@ -169,7 +169,7 @@ describe("callers of a real node", () => {
 
   it("are not let in anywhere once the time of their token or session is over", async () => {
     const { principal } = await callers.user(everything);
-    const { token = "" } = await client.access("CreateToken", { principal, lifetimeSeconds: 60 });
+    const { token = "" } = await client.createToken({ principal, lifetimeSeconds: 60 });
     const session = await callers.session([everything]);
     const { now } = Date;
     // The node runs in this process: it is an hour later for it, too.
@@ -253,7 +253,7 @@ describe("callers of a real node", () => {
       "UnrecognizedClientException",
       async () => {
         const { principal, key } = await callers.user(everything);
-        await client.access("UpdatePrincipal", { principal, disabled: true });
+        await client.updatePrincipal({ principal, disabled: true });
         return key;
       },
     ],
@@ -262,7 +262,7 @@ describe("callers of a real node", () => {
       async () => {
         const { principal, key } = await callers.user(everything);
         const { accessKeyId } = key;
-        await client.access("UpdateAccessKey", { principal, accessKeyId, active: false });
+        await client.updateAccessKey({ principal, accessKeyId, active: false });
         return key;
       },
     ],
@@ -274,7 +274,7 @@ describe("callers of a real node", () => {
       "UnrecognizedClientException",
       async () => {
         const { principal, key } = await callers.session([everything]);
-        await client.access("EndSessions", { principal });
+        await client.endSessions({ principal });
         return key;
       },
     ],

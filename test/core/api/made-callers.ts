@@ -39,10 +39,10 @@ export class CallerMaker {
   async user(...statements: readonly object[]): Promise<MadeUser> {
     this.#made += 1;
     const principal = `user/caller-${this.#made}`;
-    await this.#client.access("CreatePrincipal", { principal });
+    await this.#client.createPrincipal({ principal });
     await this.allow(principal, ...statements);
-    const { token = "", tokenId = "" } = await this.#client.access("CreateToken", { principal });
-    const made = await this.#client.access("CreateAccessKey", { principal });
+    const { token = "", tokenId = "" } = await this.#client.createToken({ principal });
+    const made = await this.#client.createAccessKey({ principal });
     const { accessKeyId = "", secretAccessKey = "" } = made;
     return { principal, token, tokenId, key: { accessKeyId, secretAccessKey } };
   }
@@ -51,7 +51,7 @@ export class CallerMaker {
   async allow(holder: string, ...statements: readonly object[]): Promise<void> {
     if (statements.length === 0) return;
     const policyDocument = policyText(...statements);
-    await this.#client.access("PutPolicy", { policyName: "own", holder, policyDocument });
+    await this.#client.putPolicy({ policyName: "own", holder, policyDocument });
   }
 
   /** A user who acts as a role that has these in a policy; `limits` are those of the session. */
@@ -60,12 +60,12 @@ export class CallerMaker {
     const role = principal.replace("user/", "role/");
     const Principal = { AWS: `arn:aws:iam::${home.account}:${principal}` };
     const trustPolicy = policyText({ Effect: "Allow", Principal, Action: "sts:AssumeRole" });
-    await this.#client.access("CreatePrincipal", { principal: role, trustPolicy });
+    await this.#client.createPrincipal({ principal: role, trustPolicy });
     await this.allow(role, ...statements);
     const { grpc, tls } = this.#node;
     using theirs = new HoldfastClient({ endpoints: [grpc], ca: tls.cert, token });
     const policy = limits === undefined ? undefined : policyText(limits);
-    const given = await theirs.access("AssumeRole", { role, sessionName: "run", policy });
+    const given = await theirs.assumeRole({ role, sessionName: "run", policy });
     const { accessKeyId = "", secretAccessKey = "", sessionToken = "" } = given;
     const headers = { "x-amz-security-token": sessionToken };
     const key = { accessKeyId, secretAccessKey, headers };

@@ -79,9 +79,9 @@ export const provenKinds: readonly ProvenKind[] = [
     make: async (callers, client) => {
       const made = await callers.user(everything);
       const policyDocument = policyText({ ...everything, Action: "other:*" });
-      await client.access("PutPolicy", { policyName: "limits", policyDocument });
+      await client.putPolicy({ policyName: "limits", policyDocument });
       const permissionsBoundary = "limits";
-      await client.access("UpdatePrincipal", { principal: made.principal, permissionsBoundary });
+      await client.updatePrincipal({ principal: made.principal, permissionsBoundary });
       return made;
     },
     may: none,

@@ -43,8 +43,8 @@ describe("a revocation", () => {
       Ticket: string;
     };
     await second.holdfast(`region join ${Ticket}`);
-    await first.client.regions("ShareIdentities", { region });
-    await second.client.regions("FollowIdentities", { region: "us-east-1" });
+    await first.client.shareIdentities({ region });
+    await second.client.followIdentities({ region: "us-east-1" });
     const [dana, eli] = [await first.holder("dana"), await first.holder("eli")];
     for (const name of ["dana", "eli"]) await first.says(0, `access grant user/${name} read app/`);
     const [revoked, granted] = [await dana.login(), await eli.login()];

@@ -21,7 +21,7 @@ describe("a sign-in that is refused", () => {
   before(async () => {
     whole = await startWholeNode();
     client = clientWith(whole.credentials.token);
-    await client.access("CreatePrincipal", { principal: "user/alice" });
+    await client.createPrincipal({ principal: "user/alice" });
   });
 
   after(async () => {
@@ -64,13 +64,13 @@ describe("a sign-in that is refused", () => {
   }
 
   async function whyOf(decisionId: string): Promise<string> {
-    const { reasons } = await client.access("ExplainDecision", { decisionId });
+    const { reasons } = await client.explainDecision({ decisionId });
     return reasons.join(" ");
   }
 
   it("tells the caller only whether the key or its secret is wrong, and is explained by its id", async () => {
     const principal = "user/alice";
-    const made = await client.access("CreateAccessKey", { principal });
+    const made = await client.createAccessKey({ principal });
     const { accessKeyId = "", secretAccessKey = "" } = made;
     const unknown = mintAccessKey(systemEntropy);
     const first = whole.credentials.accessKeyId;
@@ -89,13 +89,13 @@ describe("a sign-in that is refused", () => {
         `${accessKeyId} of user/alice is valid, but the secret is wrong`,
       ],
     ] as [Awaited<ReturnType<typeof refusedTo>>, string][];
-    await client.access("UpdateAccessKey", { principal, accessKeyId, active: false });
+    await client.updateAccessKey({ principal, accessKeyId, active: false });
     refusals.push([
       await refusedTo({ accessKeyId, secretAccessKey }),
       `${accessKeyId} of user/alice is deactivated`,
     ]);
-    await client.access("UpdateAccessKey", { principal, accessKeyId, active: true });
-    await client.access("UpdatePrincipal", { principal, disabled: true });
+    await client.updateAccessKey({ principal, accessKeyId, active: true });
+    await client.updatePrincipal({ principal, disabled: true });
     refusals.push([await refusedTo({ accessKeyId, secretAccessKey }), "user/alice is disabled"]);
 
     const [[ofNoKey] = [], , [ofWrongSecret] = []] = refusals;
@@ -119,12 +119,12 @@ describe("a sign-in that is refused", () => {
   });
 
   it("is explained to nobody who may not ask", async () => {
-    await client.access("CreatePrincipal", { principal: "user/bob" });
-    const { token = "" } = await client.access("CreateToken", { principal: "user/bob" });
+    await client.createPrincipal({ principal: "user/bob" });
+    const { token = "" } = await client.createToken({ principal: "user/bob" });
     using bob = clientWith(token);
     const { decision } = await refusedTo(mintAccessKey(systemEntropy));
 
-    await assert.rejects(bob.access("ExplainDecision", { decisionId: decision }), {
+    await assert.rejects(bob.explainDecision({ decisionId: decision }), {
       code: "access_denied",
     });
   });

@@ -84,9 +84,9 @@ describe("clients that work against AWS", () => {
     const Principal = { AWS: "arn:aws:iam::000000000000:user/ci" };
     const Statement = { Effect: "Allow", Principal, Action: "sts:AssumeRole" };
     const trustPolicy = JSON.stringify({ Version: "2012-10-17", Statement });
-    await client.access("CreatePrincipal", { principal: "user/ci" });
-    const key = await client.access("CreateAccessKey", { principal: "user/ci" });
-    await client.access("CreatePrincipal", { principal: "role/reader", trustPolicy });
+    await client.createPrincipal({ principal: "user/ci" });
+    const key = await client.createAccessKey({ principal: "user/ci" });
+    await client.createPrincipal({ principal: "role/reader", trustPolicy });
     const env = {
       AWS_ACCESS_KEY_ID: whole.credentials.accessKeyId,
       AWS_SECRET_ACCESS_KEY: whole.credentials.secretAccessKey,
@@ -155,7 +155,7 @@ describe("clients that work against AWS", () => {
       generateKeyPairSync("ec", { namedCurve }).publicKey.export({ format: "jwk" }),
     );
     const put = (keys: readonly unknown[]): Promise<unknown> =>
-      client.access("PutIdentityProvider", {
+      client.putIdentityProvider({
         provider: "provider/ci",
         issuer: "https://tokens.example.com",
         audience: "holdfast",
