@@ -7,7 +7,7 @@ import { follow } from "../base/followed-file.ts";
 import { backoffMs } from "../base/backoff.ts";
 import { later, systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy, type Entropy } from "../base/entropy.ts";
-import { takeFromWire, toWire, type Message } from "../base/message-shape.ts";
+import { toWire } from "../base/message-shape.ts";
 import { responding } from "../base/nearby-addresses.ts";
 import { publicService } from "../contract/public-services.ts";
 import { operations, type CallName, type StreamName } from "../contract/operations.ts";
@@ -18,12 +18,13 @@ import {
   type WatchResponse,
   type WhoAmIResponse,
 } from "../generated/public-contract.ts";
+import { connectMs, decode, decodedMessages, errorOf, isFinal } from "./call-attempts.ts";
+import type { Attempt, BegunStream, Failed, FailureCounts, Success } from "./call-attempts.ts";
 import {
   failureOf,
   finalError,
   requireSendable,
   unreachable,
-  type Failure,
   type HoldfastError,
   type Repeatability,
 } from "./call-errors.ts";
@@ -98,43 +99,13 @@ export interface LogicalCall extends HoldChoice {
   readonly spentMs?: number;
 }
 
-interface BegunStream {
-  readonly first: IteratorResult<Message>;
-  readonly rest: AsyncGenerator<Message>;
-}
-
-interface Responded<Reply> {
-  readonly kind: "reply";
-  readonly reply: Reply;
-}
-
-type Failed =
-  | ({ readonly kind: "failure" } & Failure)
-  /** Nothing was sent, or only a read. */
-  | { readonly kind: "unreachable"; readonly node: NodeConnection };
-
-type Attempt<Reply = object> = Responded<Reply> | Failed;
-
-type Success = Extract<UnaryResult, { readonly ok: true }>;
-
-/** The failed attempts of one call. */
-interface FailureCounts {
-  readonly all: number;
-  readonly unreachable: number;
-  readonly throttled: number;
-}
-
 const backoff = { firstMs: 50, mostMs: 1_000 };
 const maxAttempts = 12;
-/** Enough for a change of leader. */
-const maxLeaseAttempts = 3;
 /** A throttled caller waits longer, and retries less often. */
 const throttleBackoff = { firstMs: 200, mostMs: 5_000 };
 const maxThrottled = 5;
 /** How often each node may be unreachable before the call fails. */
 const maxRounds = 2;
-/** A node that accepts no connection in this time is skipped. */
-const connectMs = 1_500;
 /** A node that holds a queued call is checked at least this often. */
 const maxCheckMs = 10_000;
 
@@ -498,34 +469,4 @@ function mayQueue({ method, request, repeatability }: LogicalCall): boolean {
     secretIdList?: readonly string[];
   };
   return method === "GetEnvironment" || secretIdList.some((id) => /\/(-\w{6})?$/.test(id));
-}
-
-function decode(name: CallName, message: Message): object {
-  return takeFromWire(messageShapes, `${name}Response`, message);
-}
-
-async function* decodedMessages(
-  name: CallName,
-  { first, rest }: BegunStream,
-): AsyncGenerator<object> {
-  try {
-    for (let next = first; next.done !== true; next = await rest.next()) {
-      yield decode(name, next.value);
-    }
-  } catch (error) {
-    throw failureOf(error as ServiceError, "read").error;
-  } finally {
-    await rest.return(undefined);
-  }
-}
-
-function isFinal(result: Failed, { all }: FailureCounts): boolean {
-  if (result.kind !== "failure") return false;
-  if (result.error.code === "lease_unavailable") return all >= maxLeaseAttempts;
-  return result.again === "give_up" || result.error.code === "lease_elsewhere";
-}
-
-async function errorOf(result: Failed): Promise<HoldfastError> {
-  if (result.kind === "failure") return result.error;
-  return unreachable(result.node.endpoint, await result.node.explain(connectMs));
 }

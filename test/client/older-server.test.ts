@@ -53,12 +53,9 @@ async function serveEarlier(status: StatusResponse, port = 0): Promise<EarlierSe
       state.calls.push(name);
       const code = state.errors.get(name);
       const metadata = Metadata.fromHttp2Headers({ "holdfast-refusal": code ?? "" });
-      if (code !== undefined) respond({ code: grpcStatus.NOT_FOUND, details: code, metadata });
-      else
-        respond(
-          null,
-          name === "Status" ? toWire(messageShapes, "StatusResponse", state.status) : {},
-        );
+      const reply = name === "Status" ? toWire(messageShapes, "StatusResponse", state.status) : {};
+      if (code === undefined) respond(null, reply);
+      else respond({ code: grpcStatus.NOT_FOUND, details: code, metadata });
     };
     server.addService({ [method]: definition }, { [method]: isStream ? stream : unary });
   }
