@@ -102,3 +102,8 @@ export function someOf(names: readonly string[], max = 5): string {
   const more = names.length > max ? ` and ${names.length - max} more` : "";
   return names.slice(0, max).join(", ") + more;
 }
+
+/** Turns an operation's name, such as `WhoAmI`, into that of the client's method. */
+export function uncapitalize<Name extends string>(name: Name): Uncapitalize<Name> {
+  return (name.charAt(0).toLowerCase() + name.slice(1)) as Uncapitalize<Name>;
+}

@@ -58,32 +58,30 @@ export async function observeRegion(client: HoldfastClient): Promise<unknown> {
   const { secretList } = await client.listSecrets({ includePlannedDeletion: true });
   const secrets: Record<string, unknown> = {};
   for (const { name = "" } of secretList) secrets[name] = await observeSecret(client, name);
-  const { keys } = await client.keys.listKeys();
-  const { principals } = await client.access("ListPrincipals", {});
-  const { policies } = await client.access("ListPolicies", {});
-  const { regions } = await client.regions("ListRegions", {});
+  const { keys } = await client.listKeys();
+  const { principals } = await client.listPrincipals({});
+  const { policies } = await client.listPolicies({});
+  const { regions } = await client.listRegions({});
   return asJson({
     secrets,
     // The default key gets a new version every year.
     keys: keys.map((key) => (key.keyManager === "AWS" ? { ...key, versions: undefined } : key)),
-    keyPolicies: await Promise.all(
-      keys.map(({ keyId = "" }) => client.keys.getKeyPolicy({ keyId })),
-    ),
+    keyPolicies: await Promise.all(keys.map(({ keyId = "" }) => client.getKeyPolicy({ keyId }))),
     principals: await Promise.all(
       principals
         .filter(({ principal = "" }) => !addedByRestore.test(principal))
         .map(async ({ principal = "" }) => [
-          await client.access("DescribePrincipal", { principal }),
-          await client.access("ListCredentials", { principal }),
+          await client.describePrincipal({ principal }),
+          await client.listCredentials({ principal }),
         ]),
     ),
     policies: await Promise.all(
       policies
         .filter(({ policyName = "" }) => !addedByRestore.test(policyName))
-        .map(({ policyName = "" }) => client.access("DescribePolicy", { policyName })),
+        .map(({ policyName = "" }) => client.describePolicy({ policyName })),
     ),
-    groups: await client.access("ListGroups", {}),
-    providers: await client.access("ListIdentityProviders", {}),
+    groups: await client.listGroups({}),
+    providers: await client.listIdentityProviders({}),
     functions: {
       functions: (await client.listRotationFunctions()).functions.filter(
         ({ name = "" }) => !laterBuiltIns.includes(name),
@@ -150,7 +148,7 @@ export async function observeNode(
     histories,
     reads,
     group: await admin.describeGroup({ group: "group/team" }),
-    aliases: await admin.keys.listAliases({}),
+    aliases: await admin.listAliases({}),
     // A restore changes `state`. `lastFailure` appears if the creator has lost its permission.
     webhooks: (await admin.listWebhooks({})).webhooks.map((webhook) => ({
       ...webhook,

@@ -82,7 +82,7 @@ describe("the disaster runbooks, under an unchanged boto3 program", () => {
     await create("app/db", { ...user, masterarn });
     await admin.createPrincipal({ principal: "user/app" });
     await admin.putGrant({ holder: "user/app", level: "read", prefix: "app/" });
-    const key = await admin.access("CreateAccessKey", { principal: "user/app" });
+    const key = await admin.createAccessKey({ principal: "user/app" });
     repoint(first);
     const env = {
       AWS_ENDPOINT_URL: balancer.url,

@@ -1,4 +1,5 @@
 // `holdfast access policy`: what only shared policies have: tags, versions and holders.
+import { uncapitalize } from "../../base/text.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
 import { collectTag, command, group, untagOption, type KeyValue } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
@@ -76,7 +77,7 @@ export const managedPolicyCommands = [
       .argument(...policyArgument)
       .argument(...versionArgument)
       .call(async (client, policyName: string, versionId: string) => {
-        const message = await client.access(method, { policyName, versionId });
+        const message = await client[uncapitalize(method)]({ policyName, versionId });
         return reply(`${method}Response`, message, `${versionId} of ${policyName} ${state}.`);
       }),
   ),

@@ -1,5 +1,6 @@
 // `holdfast access`: identity policies, and the decisions that they lead to.
 import { Option, type Command } from "commander";
+import { uncapitalize } from "../../base/text.ts";
 import { isServiceTokenUser } from "../../base/service-token-names.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
@@ -81,7 +82,10 @@ export const policyCommands = [
       .addOption(ofOption)
       .call(async (client, policyName: string, { of: holder }: { of?: string }, self: Command) => {
         const request = { policyName, holder, ...(verb === "delete" && { reportRemaining: true }) };
-        return reply(`${method}Response`, withWarnings(await client.access(method, request), self));
+        return reply(
+          `${method}Response`,
+          withWarnings(await client[uncapitalize(method)](request), self),
+        );
       }),
   ),
 
@@ -101,7 +105,7 @@ export const policyCommands = [
       .call(async (client, policyName: string, holder: string, ...[, self]: [object, Command]) => {
         if (verb === "detach") await unlessDenied(client.describePolicy({ policyName }));
         const request = { policyName, holder, ...(verb === "detach" && { reportRemaining: true }) };
-        const message = withWarnings(await client.access(method, request), self);
+        const message = withWarnings(await client[uncapitalize(method)](request), self);
         if (verb === "attach") warnIfServiceToken(holder, self);
         return reply(`${method}Response`, message, `${holder} ${state} the policy ${policyName}.`);
       }),

@@ -1,5 +1,6 @@
 // `holdfast access`: users, roles and groups.
 import { Option, type Command } from "commander";
+import { uncapitalize } from "../../base/text.ts";
 import { printEscaped } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -116,7 +117,7 @@ export const principalCommands = [
           principal,
           ...(verb === "remove" && { reportRemaining: true }),
         };
-        const message = withWarnings(await client.access(method, request), self);
+        const message = withWarnings(await client[uncapitalize(method)](request), self);
         return reply(`${method}Response`, message, `${principal} ${state} ${id}.`);
       }),
   ),
