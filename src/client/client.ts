@@ -4,14 +4,8 @@
 //   const { secretString } = await client.getSecretValue({ secretId: "prod/db" });
 //
 // The methods, their routing and their retries are derived from the table of operations.
-import {
-  callNames,
-  operations,
-  operationsOf,
-  type CallName,
-  type OperationOf,
-  type StreamName,
-} from "../contract/operations.ts";
+import { uncapitalize } from "../base/text.ts";
+import { callNames, operations, type CallName, type StreamName } from "../contract/operations.ts";
 import type {
   CreateBackupResponse,
   OperationMethods,
@@ -119,8 +113,6 @@ export class HoldfastClient implements Disposable {
   readonly #regions: RegionCalls;
   readonly #moveRetries: MoveRetryDeps;
   readonly #world: World;
-  /** The key operations under their names in 0.1.0: `keys.createKey()` is `createKey()`. */
-  readonly keys: Pick<OperationMethods, Uncapitalize<OperationOf<"Keys">>>;
 
   static {
     for (const name of callNames.filter((each) => !operations[each].isStream)) {
@@ -128,7 +120,7 @@ export class HoldfastClient implements Disposable {
         return this.#call(name, request);
       }
       const asMethod = { value, writable: true, configurable: true };
-      Object.defineProperty(this.prototype, methodName(name), asMethod);
+      Object.defineProperty(this.prototype, uncapitalize(name), asMethod);
     }
   }
 
@@ -166,10 +158,6 @@ export class HoldfastClient implements Disposable {
     );
     this.#regions = new RegionCalls(this.#near, this.#others);
     this.#moveRetries = { regions: this.#regions, otherRegions: this.#others, deadlineMs, world };
-    const keyMethods = operationsOf("Keys").map(
-      (name) => [methodName(name), (request?: object) => this.#call(name, request)] as const,
-    );
-    this.keys = Object.fromEntries(keyMethods) as unknown as this["keys"];
   }
 
   /** Closes the connections and ends all watches. */
@@ -204,22 +192,6 @@ export class HoldfastClient implements Disposable {
     return this.status();
   }
 
-  /** Calls an operation by name, as in 0.1.0: `regions("FailOver", {})` is `failOver({})`. */
-  regions<Name extends OperationOf<"Regions">>(
-    method: Name,
-    request: RequestTo<Name>,
-  ): Promise<ReplyFrom<Name>> {
-    return this.#call(method, request) as Promise<ReplyFrom<Name>>;
-  }
-
-  /** Calls an operation by name, as in 0.1.0: `access("WhoAmI", {})` is `whoAmI()`. */
-  access<Name extends OperationOf<"Access">>(
-    method: Name,
-    request: RequestTo<Name>,
-  ): Promise<ReplyFrom<Name>> {
-    return this.#call(method, request) as Promise<ReplyFrom<Name>>;
-  }
-
   async #call(method: CallName, given: object = {}): Promise<object> {
     const { retry } = operations[method];
     if (retry === "read" || retry === "once" || retry === "replayed") {
@@ -239,8 +211,4 @@ export class HoldfastClient implements Disposable {
     const repeatability = isIdempotent ? "token" : "once";
     return callThroughMove(this.#moveRetries, { method, request, repeatability });
   }
-}
-
-function methodName(name: CallName): string {
-  return name.charAt(0).toLowerCase() + name.slice(1);
 }

@@ -11,8 +11,6 @@ import { closedPort } from "../support/private-server.ts";
 import { until } from "../support/waiting.ts";
 
 /** Methods that are told which operation of a service they are to call. */
-const namedByOperation = { access: "Access", regions: "Regions" } as const;
-
 describe("HoldfastClient", () => {
   it("brings a request there and an answer back", async () => {
     const createdDate = 1_523_477_145_713;
@@ -60,7 +58,7 @@ describe("HoldfastClient", () => {
       (name) =>
         !["constructor", "close", "clusterStatus", "status", "createBackup", "watch"].includes(
           name,
-        ) && !Object.hasOwn(namedByOperation, name),
+        ),
     );
 
     for (const method of methods) {
@@ -80,38 +78,6 @@ describe("HoldfastClient", () => {
     ] as const;
     const operations = services.flatMap((name) => Object.keys(publicService(name)));
     assert.deepEqual([...seen, "Status"].sort(), [...operations, "RecreateSecret"].sort());
-  });
-
-  for (const [method, service] of Object.entries(namedByOperation)) {
-    it(`calls every operation of ${service} by its name`, async () => {
-      const seen: string[] = [];
-      await using region = await serveRegion((operation) => {
-        seen.push(operation);
-        return Promise.resolve({});
-      });
-      using client = clientOf([region]);
-      const operations = Object.keys(publicService(service));
-
-      for (const operation of operations) {
-        const callable = client as unknown as Record<string, (...words: unknown[]) => unknown>;
-        await callable[method]?.(operation, {});
-      }
-
-      assert.deepEqual(seen, operations);
-    });
-  }
-
-  it("has every operation on keys under `keys`, too", async () => {
-    const seen: string[] = [];
-    await using region = await serveRegion((operation) => {
-      seen.push(operation);
-      return Promise.resolve({});
-    });
-    using client = clientOf([region]);
-
-    for (const method of Object.values(client.keys)) await method({} as never);
-
-    assert.deepEqual(seen.sort(), Object.keys(publicService("Keys")).sort());
   });
 
   it("shows the status of a node", async () => {
