@@ -3,17 +3,16 @@ import { HoldfastClient, type ClientOptions } from "../../src/client/client.ts";
 
 export async function prepareKeys(options: ClientOptions): Promise<void> {
   using client = new HoldfastClient(options);
-  const { keys } = client;
   for (const name of ["usable", "disabled", "doomed", "closed"]) {
-    await keys.createKey({ aliasName: `alias/${name}` });
+    await client.createKey({ aliasName: `alias/${name}` });
     await client.createSecret({
       name: `under-${name}`,
       secretString: "sealed",
       kmsKeyId: `alias/${name}`,
     });
   }
-  await keys.disableKey({ keyId: "alias/disabled" });
-  await keys.scheduleKeyDeletion({ keyId: "alias/doomed", force: true });
+  await client.disableKey({ keyId: "alias/disabled" });
+  await client.scheduleKeyDeletion({ keyId: "alias/doomed", force: true });
   const nobody = {
     Version: "2012-10-17",
     Statement: {
@@ -23,5 +22,5 @@ export async function prepareKeys(options: ClientOptions): Promise<void> {
       Resource: "*",
     },
   };
-  await keys.putKeyPolicy({ keyId: "alias/closed", policy: JSON.stringify(nobody) });
+  await client.putKeyPolicy({ keyId: "alias/closed", policy: JSON.stringify(nobody) });
 }
