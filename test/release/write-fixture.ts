@@ -2,7 +2,8 @@
 //
 // - 0.1.0: two linked regions of one node with their configuration, data and audit files; a backup.
 // - 0.2.0: the directory of `holdfast server init` with its audit files; a backup; a profile.
-// - 0.3.0: the same directory with a team; a backup; an audit archive; a project file.
+// - 0.2.0-lagging: the data directories of three nodes, of which one is a few entries behind.
+// - 0.3.0: the directory of a node with a team; a backup; an audit archive; a project file.
 // - 0.4.0: all of that after a failover and a theft, with a leased secret; its command lines.
 // - 0.5.0: a node with variables; a project of version 2; a backup; a profile; its command lines.
 // - 0.6.0: all of that with definitions, proposals, a standby and an offline copy.
@@ -31,6 +32,7 @@ import { writeAccessContents } from "./access-contents.ts";
 import { commandLinesOf, readManual, rejectedBy } from "./command-lines.ts";
 import { saveFile, saveFixture } from "./copy-fixture.ts";
 import { startNode, startNodeForProvider } from "./initialized-node.ts";
+import { writeLaggingFollower } from "./lagging-follower-contents.ts";
 import {
   earlierPostgres,
   observeDisasters,
@@ -65,7 +67,8 @@ import {
 import { until } from "../support/waiting.ts";
 
 const [target = ""] = process.argv.slice(2);
-const version = basename(target);
+const fixture = basename(target);
+const version = fixture.replace(/-.*/, "");
 const released = await (version in releases
   ? releasedBuild(version as Version)
   : buildIn(packageFolder()));
@@ -78,6 +81,7 @@ let environment: Readonly<Record<string, string>>;
 const writers = {
   "0.1.0": writeLinkedRegions,
   "0.2.0": writeInitializedNode,
+  "0.2.0-lagging": () => writeLaggingFollower(released, home).finally(copyToTarget),
   "0.3.0": writeNodeWithTeam,
   "0.4.0": writeNodeAfterDisasters,
   "0.5.0": writeNodeWithProject,
@@ -86,7 +90,7 @@ const writers = {
   "0.8.0": () => writeNodeWithStandby(writeLevel18),
   "0.9.0": () => writeNodeWithStandby(writeLevel19),
 };
-keep("observed.json", JSON.stringify(await writers[version as keyof typeof writers]()));
+keep("observed.json", JSON.stringify(await writers[fixture as keyof typeof writers]()));
 
 async function writeLinkedRegions(): Promise<object> {
   const regions = [primaryRegion, replicaRegion];
