@@ -6,8 +6,7 @@ import { readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { after, before, describe, it } from "mocha";
-import { without } from "../../src/base/objects.ts";
-import { ampleLimits, giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
+import { giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
 import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
@@ -28,7 +27,6 @@ import {
   type Version,
 } from "./released-build.ts";
 import { hangMs, until } from "../support/waiting.ts";
-import { since } from "../../src/contract/feature-levels.ts";
 
 export function describeRollingUpgrade(version: Version): void {
   describe(`a rolling upgrade from release ${version}`, () => {
@@ -54,10 +52,7 @@ function upgradeFrom(version: Version): void {
     current = { server: join(folder, "dist/src/server/main.js"), cli: command };
     home = await temporaryFolder();
     cleanUp.push(() => home[Symbol.asyncDispose]());
-    // An earlier release rejects a rate group that it does not know.
-    const rates = ampleLimits.requestsPerSecond ?? {};
-    const requestsPerSecond = without(without(rates, "batchChange"), "encryption");
-    giveAmpleLimits(home.path, { limits: { ...ampleLimits, requestsPerSecond } });
+    giveAmpleLimits(home.path);
     const shape = { regions: [primaryRegion, replicaRegion], nodesPerRegion: 3 };
     fleet = await released.LocalFleet.launch({
       home: home.path,
@@ -188,11 +183,8 @@ function upgradeFrom(version: Version): void {
       const { exitCode, stdout } = await runHoldfast([command, "-o", "json"], { environment });
       const { Findings } = JSON.parse(stdout) as { Findings: unknown };
 
-      // The doctor is incomplete where a release lacks a check.
-      assert.equal(exitCode, command === "doctor" && featureLevel < 14 ? 1 : 0);
+      assert.equal(exitCode, 0);
       assert.match(JSON.stringify(Findings), /"backups","Status":"warning"/);
-      const skipped = /"rotations","Status":"skipped"[^}]*older release/;
-      assert.equal(skipped.test(JSON.stringify(Findings)), featureLevel < 14);
     }
   });
 
@@ -213,11 +205,8 @@ function upgradeFrom(version: Version): void {
       await fleet.stop(part);
       await fleet.start(part);
 
-      const [reporter, message] =
-        featureLevel >= since.selfChecking
-          ? [nodeId, `supports only up to level ${featureLevel}`]
-          : [leader.id, "upgrade that node"];
-      const { log } = nodePlaces(home.path, primaryRegion, reporter);
+      const { log } = nodePlaces(home.path, primaryRegion, nodeId);
+      const message = `supports only up to level ${featureLevel}`;
       await until("it is rejected", () => readFileSync(log, "utf8").includes(message));
       await assert.rejects(fleet.waitReady({ part, withinMs: 1_000 }), { name: "FleetNotReady" });
 
@@ -228,8 +217,7 @@ function upgradeFrom(version: Version): void {
     });
   }
 
-  // These expire too soon for a fixture. 0.1.0 has no `holdfast server`.
-  if (version === "0.1.0") return;
+  // These expire too soon for a fixture.
   it(`accepts the role sessions and join tokens that ${version} issued`, async () => {
     await using folder = await temporaryFolder();
     const [first, second] = [join(folder.path, "first"), join(folder.path, "second")];
