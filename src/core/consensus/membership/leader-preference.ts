@@ -45,9 +45,8 @@ export class LeaderPreference {
     this.#heldTerm = Math.max(this.#heldTerm, chosenInTerm);
   }
 
-  /** Release 0.7.0 reports only its claim, which it drops while it is unable to lead. */
-  notePreference(peer: NodeId, report: Pick<PeerReport, "prefersLead" | "wantsLead">): void {
-    if (report.prefersLead === true || report.wantsLead === true) this.#preferredPeers.add(peer);
+  notePreference(peer: NodeId, report: Pick<PeerReport, "prefersLead">): void {
+    if (report.prefersLead === true) this.#preferredPeers.add(peer);
     else this.#preferredPeers.delete(peer);
   }
 

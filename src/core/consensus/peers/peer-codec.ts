@@ -198,13 +198,12 @@ export interface PeerReport {
   readonly checkpoints: readonly Checkpoint[];
   /** A fingerprint of the settings that all nodes should share; empty if the node has none. */
   readonly commonSettings: Uint8Array;
-  /** Absent from a release that does not report it. */
-  readonly wallClockMs?: number;
-  /** Its release; absent from 0.1.0. */
+  readonly wallClockMs: number;
+  /** Its release. */
   readonly version?: string;
-  /** The earliest expiry of its certificates; absent from 0.1.0. */
+  /** The earliest expiry of its certificates. */
   readonly certificateExpiresAt?: number | undefined;
-  /** peer.proto describes the following fields, which 0.6.0 does not send. */
+  /** peer.proto describes the following fields. */
   readonly sentAtMs?: number | undefined;
   readonly echoMs?: number | undefined;
   readonly leaderRoundTripMs?: number | undefined;
@@ -243,7 +242,7 @@ export function decodeReport(report: Fields<"PeerReport">): PeerReport {
     ...(report.wantsLead === true && { wantsLead: true }),
     ...(report.prefersLead === true && { prefersLead: true }),
     ...(certificateExpiresAt > 0 && { certificateExpiresAt }),
-    ...(wallClockMs > 0 && { wallClockMs }),
+    wallClockMs,
     ...(version !== "" && { version }),
     space: lowSpace === true ? "low" : "enough",
     isLocked: locked === true,

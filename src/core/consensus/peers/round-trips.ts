@@ -35,7 +35,7 @@ export class RoundTrips {
     this.#peers.set(from, { offsetMs: sentAtMs - nowMs, samples });
   }
 
-  /** Undefined until the peer has echoed a report, which 0.6.0 and earlier never do. */
+  /** Undefined until the peer has echoed a report. */
   to(peer: NodeId): number | undefined {
     const samples = this.#peers.get(peer)?.samples ?? [];
     return samples.length === 0 ? undefined : Math.round(Math.min(...samples));

@@ -175,7 +175,7 @@ export class SelfWatch {
   /** Records a member's status report, and stops this node if its state has diverged. */
   take(from: NodeId, report: PeerReport): void {
     const { space, checkpoints, commonSettings, wallClockMs } = report;
-    if (wallClockMs !== undefined) this.regionClock.record(from, wallClockMs);
+    this.regionClock.record(from, wallClockMs);
     this.#deps.commonSettings.take(from, commonSettings);
     this.#reports.set(from, { report, atMs: this.#deps.monotonicMs() });
     this.#space.take(from, space);

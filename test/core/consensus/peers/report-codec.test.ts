@@ -20,12 +20,19 @@ function sent(report: PeerReport): PeerReport {
 
 describe("encodeReport", () => {
   for (const report of [
-    { space: "enough", isLocked: true, checkpoints: [], commonSettings: Uint8Array.of(7) },
+    {
+      space: "enough",
+      isLocked: true,
+      checkpoints: [],
+      wallClockMs: 1,
+      commonSettings: Uint8Array.of(7),
+    },
     {
       space: "low",
       version: "0.2.0",
       isLocked: false,
       checkpoints: [{ index: logIndex(1_000), digest: 0n }],
+      wallClockMs: 1,
       commonSettings: none,
     },
     {
@@ -35,6 +42,7 @@ describe("encodeReport", () => {
         { index: logIndex(7_000), digest: 1n },
         { index: logIndex(8_000), digest: 2n ** 256n - 1n },
       ],
+      wallClockMs: 1,
       commonSettings: none,
     },
   ] satisfies PeerReport[]) {
