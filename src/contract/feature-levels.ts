@@ -1,5 +1,12 @@
 // Which feature level introduced each stored format. core/machine/feature-level.ts applies them.
 
+/** The level of the previous release, 0.9.0. Nothing of a lower level runs beside this release. */
+export const oldestFeatureLevel = 19;
+
+/** What to do about a node, a region or a server that is too old to run beside this release. */
+export const upgradeAdvice =
+  "Upgrade every node to 0.9.0 first, without maxFeatureLevel, or stop every node and start this release.";
+
 /** The first level that supports each feature. */
 export const since = {
   /** Storing which principal let a replica overwrite another secret. */

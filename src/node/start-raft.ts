@@ -202,13 +202,16 @@ const repeatAfterMs = 60_000;
 
 function raftNotices(log: Log): Notices {
   const loggedAt = new LruCache<string, number>(256);
+  const warnOfPeer = (message: string) => (reason: string) => {
+    const now = performance.now();
+    if (now - (loggedAt.get(reason) ?? -Infinity) < repeatAfterMs) return;
+    loggedAt.set(reason, now);
+    log.warn(message, { reason });
+  };
   return {
-    onHandshakeFailure: (reason) => {
-      const now = performance.now();
-      if (now - (loggedAt.get(reason) ?? -Infinity) < repeatAfterMs) return;
-      loggedAt.set(reason, now);
-      log.warn("A TLS handshake with a peer failed: check tls.peer on both nodes", { reason });
-    },
+    onHandshakeFailure: warnOfPeer(
+      "A TLS handshake with a peer failed: check tls.peer on both nodes",
+    ),
     onClockBehind: (ms) => {
       log.warn(
         "This node's clock is behind the region's time, which slows until the clock catches up",
@@ -234,9 +237,7 @@ function raftNotices(log: Log): Notices {
         reason: `node "${node}" is configured differently; set the same "limits" on every node`,
       });
     },
-    onPeerRefused: (reason) => {
-      log.warn("Rejected a peer connection", { reason });
-    },
+    onPeerRefused: warnOfPeer("Rejected a peer connection"),
     onInternalError: (error) => {
       log.error("A request from a peer failed", { error });
     },

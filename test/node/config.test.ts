@@ -123,6 +123,14 @@ describe("loadConfiguration", () => {
     assert.throws(() => load(plain), /audit\.https\.url must be a URL that begins with https/);
   });
 
+  it("holds a region at the previous release's level, and at no lower one", () => {
+    assert.equal((load({ ...good, maxFeatureLevel: 19 }) as Configuration).maxFeatureLevel, 19);
+    assert.throws(
+      () => load({ ...good, maxFeatureLevel: 18 }),
+      /maxFeatureLevel must be at least 19\. Upgrade every node to 0\.9\.0 first/,
+    );
+  });
+
   it("rejects a key of KMS beside an encryption that uses none", () => {
     const backup = { to: "s3://bucket/p", serverSideEncryption: "AES256", sseKmsKeyId: "alias/k" };
 

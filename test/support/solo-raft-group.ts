@@ -85,7 +85,7 @@ export class SoloRaftGroup implements RaftGroup {
     this.#beforeApply = undefined;
     happening?.();
     const times = { state: this.stateTime(), clock: this.#regionClock.now() };
-    const stamp = historyStamp(this.view, command, options ?? {}, times);
+    const stamp = historyStamp(command, options ?? {}, times);
     const applied = applyCommand(this.view, { at: this.#clock.now(), command, ...stamp });
     this.view.absorb(applied.changes);
     this.#onApplied.notify();

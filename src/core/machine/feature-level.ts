@@ -3,13 +3,13 @@
 import { members } from "../raft/configuration.ts";
 import type { StateView } from "./state-view.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { since } from "../../contract/feature-levels.ts";
+import { oldestFeatureLevel, since } from "../../contract/feature-levels.ts";
 
 /** The highest feature level that this release supports. */
 export const ownFeatureLevel = 19;
 
-/** The level of the first release, 0.1.0. Every member supports it, announced or not. */
-export const firstFeatureLevel = 12;
+/** The level of the first release, 0.1.0, and of data in which no member has announced one. */
+const firstFeatureLevel = 12;
 
 type MembersView = Pick<StateView, "configuration" | "member">;
 
@@ -22,30 +22,26 @@ export function requireSupport(view: MembersView, feature: keyof typeof since): 
   if (!supports(view, feature)) throw refuseCall("upgrade_under_way", {});
 }
 
-/** The level that every member is known to support: the lowest that any has announced. */
+/**
+ * The level that the stored data may use: the lowest that a member has announced. It never
+ * decreases, because the handshake rejects a member below it.
+ */
 export function featureLevel(view: MembersView): number {
-  const levels = [...members(view.configuration())].map(
-    (node) => view.member(node)?.featureLevel ?? firstFeatureLevel,
-  );
-  return Math.min(ownFeatureLevel, ...levels);
+  return dataLevelOf(announcedLevels(view));
 }
 
-/**
- * The level that the stored data may use, given each member's announced level. Unlike
- * `featureLevel`, it never decreases: a new member counts only once it is announced, and a leader
- * announces no member below this level.
- */
 export function dataLevelOf(announced: readonly (number | undefined)[]): number {
   const levels = announced.filter((level) => level !== undefined);
   return levels.length === 0 ? firstFeatureLevel : Math.max(firstFeatureLevel, Math.min(...levels));
 }
 
-export function dataFeatureLevel(view: MembersView): number {
-  return dataLevelOf(announcedLevels(view));
-}
-
 export function announcedLevels(view: MembersView): readonly (number | undefined)[] {
   return [...members(view.configuration())].map((node) => view.member(node)?.featureLevel);
+}
+
+/** The lowest level at which a node may take part in this region. */
+export function requiredLevel(view: MembersView): number {
+  return Math.max(oldestFeatureLevel, featureLevel(view));
 }
 
 /**
@@ -65,7 +61,7 @@ export class UnsupportedDataError extends Error {
 
 /** Throws `UnsupportedDataError`. `supported` is lower if `maxFeatureLevel` limits it. */
 export function requireSupportedData(view: MembersView, supported: number = ownFeatureLevel): void {
-  const level = dataFeatureLevel(view);
+  const level = featureLevel(view);
   if (level <= supported) return;
   throw new UnsupportedDataError(
     level <= ownFeatureLevel

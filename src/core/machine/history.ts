@@ -19,7 +19,7 @@ import { compareMarks, isReplica } from "../secrets/placement.ts";
 import type { SecretRecord, Tag } from "../secrets/secret.ts";
 import { addedVersions } from "../secrets/versions.ts";
 import type { Command, Envelope } from "./command.ts";
-import { dataFeatureLevel } from "./feature-level.ts";
+import { supports } from "./feature-level.ts";
 import {
   appendedRows,
   canOpen,
@@ -36,7 +36,6 @@ import type { FoundRecord } from "./record-place.ts";
 import type { RowChange, StateView } from "./state-view.ts";
 import { personOf, type Principal } from "../access/principal.ts";
 import { receiptTable } from "./change-secrets.ts";
-import { since } from "../../contract/feature-levels.ts";
 import { unlessEmpty } from "../../base/unless-empty.ts";
 
 export const purgedTable = "journal-purged";
@@ -62,42 +61,32 @@ export interface Authors {
  * ahead after a fast clock is corrected; the history then takes its timestamps from the clock.
  */
 export function historyStamp(
-  view: Pick<StateView, "configuration" | "member">,
   command: Command,
   authors: Authors,
   times: Readonly<Record<"state" | "clock", EpochMs>>,
 ): Pick<Envelope, "author" | "clockAt"> {
-  const author = authorOf(view, command, authors);
+  const author = authorOf(command, authors);
   if (author === undefined) return {};
   const isAhead = times.state - times.clock > toleratedLeadMs;
-  return isAhead && isShared(view) ? { author, clockAt: times.clock } : { author };
+  return isAhead ? { author, clockAt: times.clock } : { author };
 }
 
-function isShared(view: Pick<StateView, "configuration" | "member">): boolean {
-  return dataFeatureLevel(view) >= since.sharedHistory;
-}
-
-function authorOf(
-  view: Pick<StateView, "configuration" | "member">,
-  command: Command,
-  { principal, proposer }: Authors,
-): string | undefined {
+function authorOf(command: Command, { principal, proposer }: Authors): string | undefined {
   const changesSecrets = "arn" in command || onManySecrets.has(command.kind);
-  if (!changesSecrets || dataFeatureLevel(view) < since.batch) return undefined;
+  if (!changesSecrets) return undefined;
   if (principal === undefined) return "";
   const start =
     proposer === undefined
       ? principal.arn
       : `${principal.arn} proposed-by=${proposer.replace(/[ %]/g, encodeURIComponent)}`;
   const isDirect = (principal.session ?? principal.person) === undefined;
-  if (isDirect || dataFeatureLevel(view) < since.accountability) return start;
-  return `${start} ${personOf(principal)}`;
+  return isDirect ? start : `${start} ${personOf(principal)}`;
 }
 
 /**
  * An author is an ARN (no spaces), then a space and the person if that is not the caller. In an
  * approved change, `proposed-by=PERSON` precedes the person, who begins with an issuer or a kind of
- * principal and so cannot imitate it. Earlier releases store it, and show it as part of the person.
+ * principal and so cannot imitate it.
  */
 export function parseAuthor(
   by: string,
@@ -184,7 +173,7 @@ function changeRows(
 
 function batchOf(view: StateView, command: Command): number | undefined {
   const isBatch = command.kind === "change_secrets" && command.secrets.length > 1;
-  return isBatch && isShared(view) ? nextPosition(view, receiptTable) : undefined;
+  return isBatch && supports(view, "sharedHistory") ? nextPosition(view, receiptTable) : undefined;
 }
 
 /** Each changed secret before and after. `ended` is one that was removed or replaced. */
@@ -208,7 +197,7 @@ function transitionsOf(view: StateView, changes: readonly RowChange[]) {
  */
 function placedStamp(view: StateView, { before, after }: Transition, stamp: Stamp): Stamp {
   if (before?.placement === undefined || after.placement === undefined) return stamp;
-  if (!isShared(view)) return stamp;
+  if (!supports(view, "sharedHistory")) return stamp;
   const next = { ...before.placement, generation: before.placement.generation + 1 };
   const dated = { at: after.changedAt, by: stamp.by };
   if (compareMarks(next, after.placement) === 0) return dated;
@@ -245,7 +234,7 @@ function entryRows(
   }
   const head = before === undefined ? emptyHead(0) : headOf(view, before);
   if (entry.changes.length === 0) return appendedRows(after, head, []);
-  const isOpen = canOpen(entry, after) && dataFeatureLevel(view) >= since.derivedHistory;
+  const isOpen = canOpen(entry, after) && supports(view, "derivedHistory");
   return appendedRows(after, head, [entry], isOpen ? after.versions.size : undefined);
 }
 
@@ -295,7 +284,7 @@ function entryOf(view: StateView, transition: Transition, stamp: Stamp): History
 }
 
 function generationOf(view: StateView, { placement }: SecretRecord): number | undefined {
-  return placement && isShared(view) ? placement.generation : undefined;
+  return placement && supports(view, "sharedHistory") ? placement.generation : undefined;
 }
 
 function settingsChanged(before: SecretRecord, after: SecretRecord): Record<string, boolean> {
@@ -380,8 +369,8 @@ function purgedRecord(view: StateView, secret: SecretRecord, stamp: Stamp): Queu
       ? { name, arn, createdAt, deletedAt: stamp.at, by: stamp.by }
       : { name, arn, createdAt, deletedAt: byClock(deletion.requestedAt), by };
   const id = `${name} ${stamp.latest ?? stamp.at} ${secret.order}`;
-  const family = isShared(view) ? secret.placement?.family : undefined;
-  const regions = dataFeatureLevel(view) >= since.followUps ? holdersOf(secret) : undefined;
+  const family = supports(view, "sharedHistory") ? secret.placement?.family : undefined;
+  const regions = supports(view, "followUps") ? holdersOf(secret) : undefined;
   return { id, content: utf8(JSON.stringify({ ...purged, family, regions, batch: stamp.batch })) };
 }
 
@@ -415,7 +404,7 @@ interface LastPolicy {
 }
 
 function lastPolicyRecord(view: StateView, secret: SecretRecord): readonly QueuedRecord[] {
-  if (dataFeatureLevel(view) < since.accountability) return [];
+  if (!supports(view, "accountability")) return [];
   // A secret that was recreated with its ARN replaces the record, even if it has no policy.
   const policy = view.resourcePolicy(secret.name) ?? "";
   if (policy === "" && lastPolicyOf(view, secret.arn) === undefined) return [];

@@ -20,7 +20,7 @@ export interface MemberRecord {
   readonly intendedRole: IntendedRole;
   /** Digest of its join token, to recognize a retried join. Undefined for initial members. */
   readonly joinedWith: Uint8Array | undefined;
-  /** The feature level that the member announced. Absent means `firstFeatureLevel`. */
+  /** The feature level that the member announced. Without one, it counts at the data's level. */
   readonly featureLevel?: number;
   readonly site?: string;
 }

@@ -9,9 +9,8 @@ import type { AppliedAndCounted } from "./applied.ts";
 import { changedRows, countersAfter } from "./changed-rows.ts";
 import { changeRecords, type ChangeRecords } from "./change-records.ts";
 import { isSealedInTime } from "./data-keys.ts";
-import { dataFeatureLevel } from "./feature-level.ts";
+import { supports } from "./feature-level.ts";
 import type { Counters, RowChange, StateView } from "./state-view.ts";
-import { since } from "../../contract/feature-levels.ts";
 import type { PurgedRecord } from "../secrets/history-entry.ts";
 
 export interface PlaceSecrets extends Pick<ChangeRecords, "expected" | "writes"> {
@@ -59,7 +58,7 @@ export function placeSecrets(
 /** Webhooks announced the deletion when it was first made, and the name may be in use again. */
 function repeatsDeletion(view: StateView, { change }: PlacedSecret): boolean {
   const isTombstone = change.kind === "document" && isEmptied(change.secret);
-  return isTombstone && dataFeatureLevel(view) >= since.followUps;
+  return isTombstone && supports(view, "followUps");
 }
 
 function asOfReplica(change: RowChange): RowChange {
@@ -76,7 +75,7 @@ function moveRows(
   const placement = change.kind === "document" ? change.secret.placement : undefined;
   const event =
     before && moveEventOf(before, change.kind === "placed" ? change.placement : placement);
-  if (event === undefined || dataFeatureLevel(view) < since.sharedHistory) return [];
+  if (event === undefined || !supports(view, "sharedHistory")) return [];
   return [{ row: "event", event }];
 }
 

@@ -19,6 +19,7 @@ import { backupSection, withBackupPaths } from "../../features/backups/api.ts";
 import { installerSection, withInstallerPaths } from "../../features/installer/api.ts";
 import { parseAddress } from "../../base/host-and-port.ts";
 import { wholeNumber } from "../../core/feature/setting-fields.ts";
+import { oldestFeatureLevel, upgradeAdvice } from "../../contract/feature-levels.ts";
 import type { StartCheck } from "../../contract/health/finding.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
@@ -164,7 +165,10 @@ export const configurationSchema = z.strictObject({
     .describe(
       "Whether a repeated read of an environment writes one audit record, instead of one for each source. Off if unset; a new region sets it.",
     ),
-  maxFeatureLevel: wholeNumber({ from: 12, to: 1_000 })
+  maxFeatureLevel: z
+    .int()
+    .min(oldestFeatureLevel, { error: `must be at least ${oldestFeatureLevel}. ${upgradeAdvice}` })
+    .max(1_000)
     .optional()
     .describe(
       "Holds the region at this feature level during an upgrade, so that a rollback stays possible.",

@@ -112,12 +112,6 @@ describe("the preference for a leader", () => {
     assert.equal(subject.isPreferred(n2), false);
   });
 
-  it("is known of a peer on release 0.7.0 from its claim", () => {
-    const subject = preference();
-    subject.notePreference(n2, { wantsLead: true });
-    assert.equal(subject.isPreferred(n2), true);
-  });
-
   it("is not claimed without a quorum, or for ten minutes after a slow disk", () => {
     const subject = preference({ isPreferred: true });
     const alone = preference({ isPreferred: true, reports: () => new Map() });
@@ -131,16 +125,15 @@ describe("the preference for a leader", () => {
 });
 
 describe("running nodes at three sites", () => {
-  const start = (level: number) =>
+  const start = () =>
     RunningRegion.start(undefined, undefined, (region) => {
       region.watch = { ...usualWatch, everyMs: 50 };
       region.promotion = { lagEntries: 1_000, stableMs: 0 };
-      region.levelOf = () => level;
       region.siteOf = (node) => ({ site: `site-${node}`, preferLeader: node === n3 });
     });
 
   it("give the lead to the preferred node, and know its site while it is down", async () => {
-    await using region = await start(17);
+    await using region = await start();
     const node = (id: NodeId) => region.running.get(id) ?? assert.fail(id);
     const seen = () =>
       node(n1)
@@ -169,16 +162,6 @@ describe("running nodes at three sites", () => {
     await until("n1 has dropped its label", () => node(n2).view.member(n1)?.site === undefined);
     assert.match(seen(), /site-n3 undefined$/);
     assert.deepEqual(preferred(n2), [n3]);
-  });
-
-  it("store no site below feature level 17", async () => {
-    await using region = await start(16);
-    const { view } = (await region.leader()).node;
-    const stored = () => [n1, n2, n3].map((id) => view.member(id));
-
-    await until("all are announced", () => stored().every((each) => each?.featureLevel === 16));
-
-    assert.doesNotMatch(JSON.stringify(stored()), /site/);
   });
 });
 

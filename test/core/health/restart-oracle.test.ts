@@ -5,7 +5,6 @@ import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { HoldfastClient } from "../../../src/client/client.ts";
-import { featureLevel, firstFeatureLevel } from "../../../src/core/machine/feature-level.ts";
 import type { HealthFinding } from "../../../src/generated/public-contract.ts";
 import { startDevNode } from "../../cli/dev-node.ts";
 import { runHoldfast } from "../../cli/run-holdfast.ts";
@@ -47,8 +46,6 @@ describe("what doctor says of a node's next start", () => {
   async function doctorAfter(whole: WholeNode, change: (files: NodeFiles) => unknown) {
     const files = new NodeFiles(whole.folder);
     assert.ok(await isUnsealed(whole));
-    const { view } = whole.node.services.group;
-    await until("it has announced its level", () => featureLevel(view) > firstFeatureLevel);
     files.write("client-ca.crt", whole.tls.cert);
     const environment = {
       HOLDFAST_ENDPOINT: whole.grpc,

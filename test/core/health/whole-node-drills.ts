@@ -1,7 +1,6 @@
 // The drills that break the real disk, clock, files and destinations of one node.
 import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { HoldfastClient } from "../../../src/client/client.ts";
-import { featureLevel, firstFeatureLevel } from "../../../src/core/machine/feature-level.ts";
 import { runHoldfast, type Run } from "../../cli/run-holdfast.ts";
 import { startWholeNode, type WholeNode } from "../../conformance/one-node-region.ts";
 import { SmallDisk } from "../../nemesis/small-disk.ts";
@@ -32,8 +31,6 @@ export class WholeNodeSite implements Site, AsyncDisposable {
   static async start(): Promise<WholeNodeSite> {
     const site = new WholeNodeSite(await startWholeNode());
     await site.untilUnsealed();
-    const { view } = site.whole.node.services.group;
-    await until("it has announced its level", () => featureLevel(view) > firstFeatureLevel);
     return site;
   }
 

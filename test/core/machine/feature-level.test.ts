@@ -2,11 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { epochMs, nodeId, type NodeId } from "../../../src/base/ids.ts";
 import { applyCommand } from "../../../src/core/machine/apply.ts";
-import {
-  featureLevel,
-  ownFeatureLevel,
-  preReleaseReason,
-} from "../../../src/core/machine/feature-level.ts";
+import { featureLevel, preReleaseReason } from "../../../src/core/machine/feature-level.ts";
 import { MemoryState } from "../../support/memory-state.ts";
 import { votersOnly } from "../../../src/core/raft/configuration.ts";
 
@@ -27,14 +23,14 @@ function regionOf(levels: readonly (readonly [NodeId, number | undefined])[]): M
 describe("featureLevel", () => {
   for (const [what, levels, expected] of [
     ["nobody has announced anything", [], 12],
-    ["one of them has announced nothing", [[n1, 13]], 12],
+    ["one of them has announced nothing", [[n1, 13]], 13],
     [
       "one of them has announced an address only",
       [
         [n1, 13],
         [n2, undefined],
       ],
-      12,
+      13,
     ],
     [
       "all have announced it",
@@ -45,12 +41,12 @@ describe("featureLevel", () => {
       13,
     ],
     [
-      "all know more than this release",
+      "they differ",
       [
-        [n1, ownFeatureLevel + 1],
-        [n2, ownFeatureLevel + 1],
+        [n1, 20],
+        [n2, 19],
       ],
-      ownFeatureLevel,
+      19,
     ],
   ] as const) {
     it(`is ${expected} when ${what}`, () => {

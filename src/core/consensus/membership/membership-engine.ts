@@ -5,8 +5,9 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Clock } from "../../../base/clock.ts";
 import type { Entropy } from "../../../base/entropy.ts";
 import { logIndex, type LogIndex, type NodeId } from "../../../base/ids.ts";
+import { upgradeAdvice } from "../../../contract/feature-levels.ts";
 import type { Command, CommandOutcome, ReplyTo } from "../../machine/command.ts";
-import { dataFeatureLevel, requireSupportedData } from "../../machine/feature-level.ts";
+import { requiredLevel, requireSupportedData } from "../../machine/feature-level.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import type { ChangeMembership } from "../../machine/membership.ts";
 import { isVoter, members } from "../../raft/configuration.ts";
@@ -35,14 +36,13 @@ import { RoundTrips } from "../peers/round-trips.ts";
 import { LeaderPreference } from "./leader-preference.ts";
 import { MembershipChanges } from "./membership-changes.ts";
 import { NodeRemovedError } from "./region-membership.ts";
-import { since } from "../../../contract/feature-levels.ts";
 
 export interface EngineDeps extends Pick<AdmissionDeps, "requireLiveToken"> {
   readonly identity: NodeIdentity;
   readonly certificates: PeerCertificates;
   readonly incarnation: string;
-  /** The addresses that this node advertises; absent if it advertises none. */
-  readonly ownAddresses: MemberAddresses | undefined;
+  /** The addresses that this node advertises. */
+  readonly ownAddresses: MemberAddresses;
   /** The feature level that this node's release supports. */
   readonly featureLevel: number;
   readonly site?: string | undefined;
@@ -148,6 +148,7 @@ export class MembershipEngine {
       monotonicMs,
       activity,
       announcedBy,
+      applied: () => view.appliedIndex,
     });
   }
 
@@ -194,11 +195,10 @@ export class MembershipEngine {
   /** Returns the reason if the node is rejected. */
   onHandshake(node: NodeId, handshake: PeerHandshake | undefined): string | undefined {
     if (handshake === undefined) return undefined;
-    const level = dataFeatureLevel(this.#view);
-    // A release that does not stop on newer data must not vote, lead or serve reads from it.
-    if (handshake.featureLevel < Math.min(level, since.selfChecking)) {
+    const level = requiredLevel(this.#view);
+    if (handshake.featureLevel < level) {
       this.links.suspend(node);
-      return `node "${node}" supports feature level ${handshake.featureLevel}, but the region's data is at level ${level}: upgrade that node`;
+      return `node "${node}" runs at feature level ${handshake.featureLevel}, but this region needs level ${level}. ${upgradeAdvice}`;
     }
     this.links.onHandshake(node, handshake);
     return undefined;
@@ -233,7 +233,7 @@ export class MembershipEngine {
     const { identity, ownAddresses } = this.#deps;
     const own = {
       clusterId: identity.clusterId,
-      address: ownAddresses?.peer,
+      address: ownAddresses.peer,
       lineage: this.#view.lineage(),
       isOnHold: isOnHold(this.#view),
     };
@@ -256,8 +256,7 @@ export class MembershipEngine {
 
   #addressesOf(node: NodeId): MemberAddresses | undefined {
     const { identity, ownAddresses } = this.#deps;
-    const own = node === identity.nodeId ? ownAddresses : undefined;
-    return own ?? this.links.addressesOf(node);
+    return node === identity.nodeId ? ownAddresses : this.links.addressesOf(node);
   }
 
   #silentAddresses(): readonly string[] {
@@ -284,8 +283,8 @@ export class MembershipEngine {
   }
 }
 
-function ownHandshake({ ownAddresses, featureLevel, site }: EngineDeps): PeerHandshake | undefined {
-  return ownAddresses && { addresses: ownAddresses, featureLevel, site };
+function ownHandshake({ ownAddresses, featureLevel, site }: EngineDeps): PeerHandshake {
+  return { addresses: ownAddresses, featureLevel, site };
 }
 
 /** The most up-to-date eligible voter; on a tie, one that was recently active. */

@@ -2,10 +2,9 @@
 // and announces members whose address, feature level or site changed. Failures are retried. Peer
 // activity is tracked here because the core clears its own flags at every quorum check.
 import { RefusedError } from "../../../contract/errors/errors.ts";
-import { since } from "../../../contract/feature-levels.ts";
-import type { NodeId } from "../../../base/ids.ts";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
 import type { CommandOutcome } from "../../machine/command.ts";
-import { dataFeatureLevel } from "../../machine/feature-level.ts";
+import { featureLevel, requiredLevel } from "../../machine/feature-level.ts";
 import {
   isAnnounced,
   type AnnounceMember,
@@ -21,6 +20,7 @@ import type { WaitOptions } from "../raft-group.ts";
 export interface MembershipMaintenanceDeps {
   readonly view: StateView;
   readonly state: () => RaftState;
+  readonly applied: () => LogIndex;
   readonly monotonicMs: () => number;
   readonly activity: PeerActivity;
   readonly promotion: PromotionSettings;
@@ -50,12 +50,12 @@ export class MembershipMaintenance {
   }
 
   onTick(): void {
-    const { view, monotonicMs, activity } = this.#deps;
+    const { view, monotonicMs, activity, applied } = this.#deps;
     const state = this.#deps.state();
     const nowMs = monotonicMs();
     activity.look(state, nowMs);
     const promote = this.#promotion.ready(state, view, nowMs);
-    if (this.#isBusy || nowMs < this.#restUntilMs || !hasSettled(state)) return;
+    if (this.#isBusy || nowMs < this.#restUntilMs || !hasSettled(state, applied())) return;
     const options = { deadlineMs: nowMs + timeoutMs };
     const announcement = this.#announcement(state);
     if (announcement !== undefined) {
@@ -69,23 +69,21 @@ export class MembershipMaintenance {
 
   #announcement({ configuration }: RaftState): AnnounceMember | undefined {
     const { view, announcedBy } = this.#deps;
-    const levelOf = (node: NodeId): number => announcedBy(node)?.featureLevel ?? 0;
-    // Lowest first, so that the data's level never passes that of a member still to be announced.
-    const nodes = [...members(configuration)].sort((one, other) => levelOf(one) - levelOf(other));
-    // For the same reason, no level is announced until that of every member is known.
-    const areAllKnown = nodes.every((nodeId) => announcedBy(nodeId) !== undefined);
-    for (const nodeId of nodes) {
-      const handshake = announcedBy(nodeId);
-      if (handshake === undefined) continue;
-      const { addresses } = handshake;
-      // A member below the data's level stops when it sees that level, so it must not lower it.
-      const featureLevel = Math.max(handshake.featureLevel, dataFeatureLevel(view));
-      const level = areAllKnown ? { featureLevel } : {};
-      const site = dataFeatureLevel(view) >= since.sites ? handshake.site : undefined;
-      const announcement = { kind: "announce_member", nodeId, addresses, site, ...level } as const;
-      if (!isAnnounced(view.member(nodeId), announcement)) return announcement;
-    }
-    return undefined;
+    const required = requiredLevel(view);
+    const announcements = [...members(configuration)].flatMap((nodeId) => {
+      const known = announcedBy(nodeId) ?? view.member(nodeId);
+      if (known === undefined) return [];
+      const { addresses } = known;
+      // Sites are a format of level 17, so a new one waits until the required level is stored.
+      const site = (featureLevel(view) < required ? view.member(nodeId) : known)?.site;
+      // A member that is down counts at the required level, because it cannot return below that.
+      const level = Math.max(known.featureLevel ?? required, required);
+      return { kind: "announce_member", nodeId, addresses, site, featureLevel: level } as const;
+    });
+    // The lowest comes first, so that the data's level never passes that of any member.
+    return announcements
+      .sort((one, other) => one.featureLevel - other.featureLevel)
+      .find((announcement) => !isAnnounced(view.member(announcement.nodeId), announcement));
   }
 
   #carryOut(proposed: Promise<CommandOutcome>): void {
@@ -109,9 +107,9 @@ export class MembershipMaintenance {
   }
 }
 
-/** Whether this node leads, is not transferring, and has committed an entry in its own term. */
-function hasSettled({ role, commitIndex }: RaftState): boolean {
-  return role.kind === "leader" && role.transfer === undefined && commitIndex >= role.firstOwnIndex;
+/** Whether this node leads, is not transferring, and has applied an entry of its own term. */
+function hasSettled({ role }: RaftState, applied: LogIndex): boolean {
+  return role.kind === "leader" && role.transfer === undefined && applied >= role.firstOwnIndex;
 }
 
 export interface PromotionSettings {

@@ -19,7 +19,7 @@ export interface RaftNodeDeps
   readonly peers: readonly { readonly id: NodeId; readonly address: string }[];
   readonly listenAddress: string;
   /** The addresses that this node advertises. */
-  readonly addresses?: MemberAddresses | undefined;
+  readonly addresses: MemberAddresses;
   /** Overrides the feature level that this node announces, by default that of its release. */
   readonly featureLevel?: number | undefined;
   /** When a learner is automatically promoted to voter. */

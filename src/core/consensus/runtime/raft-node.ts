@@ -6,7 +6,8 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { EpochMs, LogIndex, NodeId } from "../../../base/ids.ts";
 import type { Command, CommandOutcome, ReplyTo } from "../../machine/command.ts";
 import { historyStamp } from "../../machine/history.ts";
-import { ownFeatureLevel } from "../../machine/feature-level.ts";
+import { oldestFeatureLevel } from "../../../contract/feature-levels.ts";
+import { featureLevel, ownFeatureLevel } from "../../machine/feature-level.ts";
 import type { Entry } from "../../raft/input.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { knownLeader } from "../../raft/state.ts";
@@ -201,14 +202,22 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     command: C,
     options: ProposalOptions,
   ): Promise<AppliedOutcome<ReplyTo<C>>> {
-    return this.#proposer.propose(
-      command,
-      options,
-      historyStamp(this.view, command, options, {
-        state: this.stateTime(),
-        clock: this.regionClock.now(),
-      }),
-    );
+    if (command.kind !== "announce_member" && featureLevel(this.view) < oldestFeatureLevel) {
+      return this.#pauseForLevel(options).then(() => this.propose(command, options));
+    }
+    const times = { state: this.stateTime(), clock: this.regionClock.now() };
+    return this.#proposer.propose(command, options, historyStamp(command, options, times));
+  }
+
+  /**
+   * Commands use every format up to `oldestFeatureLevel` without a check. So in a new region, and
+   * on the data of an old release, they wait the few ticks in which the leader stores that level.
+   */
+  async #pauseForLevel({ deadlineMs }: ProposalOptions): Promise<void> {
+    const { clock, timing } = this.#deps;
+    const isLeading = this.leadership().kind === "leader" && !this.#isStopping;
+    if (!isLeading || clock.monotonicMs() >= deadlineMs) throw refuseCall("no_leader", {});
+    await pause(timing.tickMs);
   }
 
   get isReadPredictable(): boolean {
