@@ -1,6 +1,6 @@
 // A secret's value, which is text or bytes, as a part of a JSON text.
 import { plainValue } from "./json-object.ts";
-import { binaryInJson, bytesInBase64 } from "./portable-base64.ts";
+import { binaryInJson, bytesInBase64 } from "./base64.ts";
 
 /** A binary value is `{"$base64": "…"}`. */
 export function valueAsJson(value: string | Buffer): string {

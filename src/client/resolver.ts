@@ -1,7 +1,7 @@
 // Supplies the evaluator with secrets that it reads with the caller's own permissions. It reads
 // each version once, so a user name and a password from one secret always belong together.
 import { jsonFields, withField } from "../base/json-object.ts";
-import { binaryInJson } from "../base/portable-base64.ts";
+import { binaryInJson } from "../base/base64.ts";
 import {
   contentOf,
   evaluateAsync,

@@ -172,7 +172,7 @@ async function send(
       "x-holdfast-console": background === true ? "background" : "user",
     },
     body: JSON.stringify(body, (_name, value: unknown) =>
-      value instanceof Uint8Array ? base64Of(value) : value,
+      value instanceof Uint8Array ? value.toBase64() : value,
     ),
     signal: signal ?? null,
   }).catch(() => {
@@ -249,15 +249,11 @@ function unreachable(signal: AbortSignal | undefined): ApiError {
   return new ApiError({ code: "unreachable", message, status: 0 });
 }
 
-function base64Of(bytes: Uint8Array): string {
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
-}
-
 type Shape = (typeof messageShapes)[string][string];
 
 /** Decodes the base64 of every field that the contract declares as bytes. */
 function withBytes(value: unknown, shape: Shape | undefined): unknown {
-  if (shape === "bytes") return Uint8Array.from(atob(value as string), (c) => c.charCodeAt(0));
+  if (shape === "bytes") return Uint8Array.fromBase64(value as string);
   if (typeof shape !== "object" || "wrappedList" in shape) return value;
   if ("list" in shape) return (value as unknown[]).map((item) => withBytes(item, shape.list));
   return Object.fromEntries(

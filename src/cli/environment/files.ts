@@ -33,7 +33,7 @@ import { planFor, planOfPossible, save } from "./save.ts";
 import { openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
 import { offerToAllow } from "./allow-guarded.ts";
-import { binaryInJson } from "../../base/portable-base64.ts";
+import { binaryInJson } from "../../base/base64.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { openForHistory, readWholeAt } from "./past.ts";
 

@@ -145,7 +145,7 @@ function Content({
   const code = (text: string): ReactNode => <pre className="code mono value">{text}</pre>;
   if (secretString !== undefined) return code(secretString);
   if (secretBinary !== undefined) {
-    const hex = Array.from(secretBinary, (byte) => byte.toString(16).padStart(2, "0")).join("");
+    const hex = secretBinary.toHex();
     return <Properties columns={1} of={{ "Binary value, in hexadecimal": code(hex) }} />;
   }
   const of = {

@@ -43,11 +43,7 @@ export class ActivityCounter {
   constructor(filter: ActivityFilter) {
     const { secretName, principal, person } = filter;
     const names = person ? [person.subject, person.name] : [principal?.slice(4) ?? secretName];
-    const patterns = names.map((name = "") =>
-      JSON.stringify(name)
-        .slice(1, -1)
-        .replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"),
-    );
+    const patterns = names.map((name = "") => RegExp.escape(JSON.stringify(name).slice(1, -1)));
     this.#filter = filter;
     this.#needle = new RegExp(patterns.join("|"), person && "i");
   }

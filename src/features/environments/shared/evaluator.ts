@@ -14,7 +14,7 @@
 // Evaluation always ends: a cycle, deep nesting or an excessive expansion throws `ResolveError`. An
 // evaluator caches the values that it has resolved, so create a new one when a secret changes.
 import { jsonFields, plainValue } from "../../../base/json-object.ts";
-import { base64Of, binaryInJson } from "../../../base/portable-base64.ts";
+import { binaryInJson } from "../../../base/base64.ts";
 import {
   folderOf,
   inFolder,
@@ -246,7 +246,7 @@ export class Evaluator {
     if (filter === undefined) return value;
     const chain = [...outer, nameOf(reference)];
     const filtered =
-      filter === "base64" ? base64Of(bytesOf(value)) : textFilters[filter](textIn(value, chain));
+      filter === "base64" ? bytesOf(value).toBase64() : textFilters[filter](textIn(value, chain));
     if (filtered !== value) this.#observer.onFiltered?.(filtered);
     return filtered;
   }

@@ -47,7 +47,7 @@ const defining = /^(ALL PRIVILEGES|CREATE VIEW|CREATE ROUTINE|TRIGGER|EVENT)$/;
 function covers({ schema = "%" }: Privileges, name: string): boolean {
   const form = schema.replaceAll(/\\?./gs, (each) => {
     if (each === "%") return ".*";
-    return each === "_" ? "." : each.slice(-1).replace(/\W/, "\\$&");
+    return each === "_" ? "." : RegExp.escape(each.slice(-1));
   });
   return RegExp(`^${form}$`, "is").test(name);
 }
