@@ -122,7 +122,7 @@ function describeRegions(version: Version, older: string): void {
     it("fail over", async () => {
       await nodes.get(primaryRegion)?.[Symbol.asyncDispose]();
       await holdfast(replicaRegion, `region failover --to ${replicaRegion} --yes`);
-      await holdfast(replicaRegion, "access user create meanwhile");
+      await holdfast(replicaRegion, "access create user/meanwhile");
       await put(replicaRegion, "second");
       await start(primaryRegion);
       await untilHas(primaryRegion, "second");
@@ -130,7 +130,7 @@ function describeRegions(version: Version, older: string): void {
 
     it("fail back, with the identities", async () => {
       await holdfast(replicaRegion, "region failback --yes");
-      await holdfast(primaryRegion, "access user delete meanwhile");
+      await holdfast(primaryRegion, "access delete user/meanwhile");
       const provider = await holdfast(primaryRegion, "access provider show company");
       assert.match(JSON.stringify(provider), /"TrustAddresses":false/);
       await put(primaryRegion, "third");

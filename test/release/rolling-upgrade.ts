@@ -156,17 +156,17 @@ function upgradeFrom(version: Version): void {
       runCli(released.cli, words.split(" "), environment);
     await old(`secret create by-cli --value-file ${released.folder}/.npmrc --tag a=b`);
     await old("key create --alias alias/by-cli");
-    await old("access user create by-cli");
+    await old("access create user/by-cli");
     await old(`backup create ${home.path}/backup`);
     await Promise.all(
-      ["cluster status", "cluster members", "region status", "audit heads"].map(old),
+      ["cluster members", "region status", "audit heads"].map(old),
     );
     assert.match(JSON.stringify(await old("secret get by-cli")), /engine-strict/);
 
     for (const words of [
       "secret get by-cli",
       "key list",
-      "access user show by-cli",
+      "access show user/by-cli",
       "access whoami",
     ]) {
       const [expected, actual] = await Promise.all([

@@ -135,7 +135,7 @@ async function writeLinkedRegions(): Promise<object> {
   await fleet.ended();
   const configuration = await writeFullConfiguration();
   copyToTarget();
-  return { ...observed, configuration, files: await observeFiles(released.cli, home) };
+  return { ...observed, configuration, files: await observeFiles(released.cli, home, "--root-key-file") };
 }
 
 async function writeInitializedNode(): Promise<object> {

@@ -36,7 +36,7 @@ describe("a region that replaces a lost node", () => {
       await holdfast(`access grant ${user} own app-${round}/`);
       await holdfast(`access disable ${user}`);
       await holdfast("sync list");
-      await holdfast("audit search --key alias/app");
+      await holdfast("audit search --secret alias/app");
     };
     await Promise.all([1, 2, 3].map((index) => nodes.stop(index)));
     await Promise.all([1, 2].map((index) => nodes.start(index, holdfastProgram).ready()));
