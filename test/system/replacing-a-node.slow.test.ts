@@ -1,6 +1,8 @@
 // Three nodes restart, one stays away, and it is replaced as docs/operate/membership.md says.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { holdfastProgram, runHoldfast } from "../cli/run-holdfast.ts";
 import { ThreeNodes } from "../release/three-nodes.ts";
 import { until } from "../support/waiting.ts";
@@ -9,6 +11,7 @@ describe("a region that replaces a lost node", () => {
   it("serves every kind of call throughout", async () => {
     await using nodes = await ThreeNodes.found(holdfastProgram);
     const environment = nodes.environment([1, 2]);
+    using client = new HoldfastClient(optionsFromEnvironment(environment));
     const holdfast = async (line: string, stdin?: string): Promise<string> => {
       const { exitCode, stdout, stderr } = await runHoldfast(line.split(" "), {
         environment,
@@ -19,10 +22,10 @@ describe("a region that replaces a lost node", () => {
     };
     await holdfast("key create --alias alias/app");
     const ciphertext = await holdfast("key encrypt alias/app", "text");
-    let round = 0;
+    let rounds = 0;
     /** Between them, these calls store something of every feature level. */
     const work = async (): Promise<void> => {
-      round += 1;
+      const round = (rounds += 1);
       const [folder, user] = [`app-${round}/prod/`, `user/leaver-${round}`];
       assert.equal(await holdfast("key decrypt", ciphertext), "text");
       await holdfast(`set A=${round} -e ${folder} --yes`);
@@ -34,9 +37,9 @@ describe("a region that replaces a lost node", () => {
       await holdfast(`token create ci -e app-${round}/dev/`);
       await holdfast(`access create ${user}`);
       await holdfast(`access grant ${user} own app-${round}/`);
-      await holdfast(`access disable ${user}`);
       await holdfast("sync list");
-      await holdfast("audit search --secret alias/app");
+      // The command would also search the lost node's audit log, and report that as a gap.
+      await client.offboard({ who: user });
     };
     await Promise.all([1, 2, 3].map((index) => nodes.stop(index)));
     await Promise.all([1, 2].map((index) => nodes.start(index, holdfastProgram).ready()));

@@ -34,6 +34,7 @@ describe("RaftNode.resign", () => {
   it("leaves no proposal without a definite answer, and loses none that was acknowledged", async () => {
     await using region = await RunningRegion.start();
     const { id, node } = await region.leader();
+    await region.until(() => node.view.member(id)?.featureLevel);
     await node.readBarrier(soon());
     const made: Promise<{ readonly name: string; readonly outcome: string }>[] = [];
     const write = (count: number): void => {
