@@ -113,9 +113,8 @@ export function stateReference(): string {
     row.failback,
     row.restore,
     row.emptyRegion,
-    row.olderRelease,
   ]);
-  const events = ["Failover", "Failback", "Restore", "Rebuilt empty", "Beside an older release"];
+  const events = ["Failover", "Failback", "Restore", "Rebuilt empty"];
   return table(["State", "Replicated", ...events], rows);
 }
 

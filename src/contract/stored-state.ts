@@ -19,8 +19,6 @@ export interface StateRow {
   readonly restore: string;
   /** In a region that was rebuilt empty, once it follows the survivor. */
   readonly emptyRegion: string;
-  /** When the other region runs an earlier release. */
-  readonly olderRelease: string;
 }
 
 const withIdentities = {
@@ -38,7 +36,6 @@ const regional = {
   failback: "Unaffected",
   restore: "As in the backup",
   emptyRegion: "Lost",
-  olderRelease: "Unaffected",
 } as const;
 
 export const storedState = {
@@ -51,7 +48,6 @@ export const storedState = {
     restore:
       "A region that took over wins; otherwise the backup does, and leaves orphans. Changes that took access away are repeated",
     emptyRegion: "Received from the survivor",
-    olderRelease: "Replicated. 0.1.0 has no rules",
   },
   batches: {
     title: "Atomic batches",
@@ -60,7 +56,6 @@ export const storedState = {
     failback: "Returned as their secrets are",
     restore: "As in the backup",
     emptyRegion: "Their secrets are received; a retry is applied as a new batch",
-    olderRelease: "Sent by 0.2.0 or earlier, a batch can arrive in part without being named",
   },
   deletions: {
     title: "Deletions",
@@ -71,7 +66,6 @@ export const storedState = {
     restore:
       "A later deletion is repeated. After a permanent one, the restored values become orphans",
     emptyRegion: "Scheduled deletions are received",
-    olderRelease: "With 0.2.0 or earlier, a restore can undo a permanent deletion",
   },
   history: {
     title: "History of secrets",
@@ -80,20 +74,16 @@ export const storedState = {
     failback: "The same",
     restore: "The same",
     emptyRegion: "The same",
-    olderRelease: "Undo says what it does not know",
   },
   identities: {
     title: "Users, roles, groups, policies, credentials, identity providers, retired regions",
     ...withIdentities,
-    olderRelease: "Replicated",
   },
   grants: {
     title: "Grants, approval rules, access requests, single sign-on clients, trusts in workloads",
     ...withIdentities,
     failover: "The survivor manages them. Grants expire on time, and revocations stay in force",
     restore: "Grants expire on time. A follower with later records returns them",
-    olderRelease:
-      "0.2.0 or earlier has none, and denies what they allow. 0.3.0 denies what is granted on one secret, or on a folder with exceptions. 0.8.0 or earlier cannot follow while a provider is open to owners, or a trust exists",
   },
   syncs: {
     title: "Syncs, their credentials and the allowed destinations",
@@ -102,7 +92,6 @@ export const storedState = {
       "The survivor continues, unless it would undo or delete something. A paused or deleted sync stays so",
     failback: "The same",
     restore: "Paused until each is resumed. `--new-keys` also removes their credentials",
-    olderRelease: "0.8.0 or earlier has none, and cannot follow once a destination is allowed",
   },
   syncStates: {
     title: "The states of syncs",
@@ -116,7 +105,6 @@ export const storedState = {
     failover: "Every region records its sign-ins. The records are merged on the next contact",
     failback: "The same",
     restore: "Merged with those of the other regions",
-    olderRelease: "0.3.0 or earlier has none, and finds a person only by the name that is given",
   },
   breakGlass: {
     title: "Break-glass access",
@@ -130,13 +118,11 @@ export const storedState = {
     failover: "Sessions stay valid, and revocations stay in force",
     failback: "The same",
     restore: "Revocations apply again on the first contact",
-    olderRelease: "0.2.0 or earlier accepts only its own sessions",
   },
   keys: {
     title: "KMS keys: IDs, aliases, policies, states",
     ...withIdentities,
     emptyRegion: "Received from the survivor, with new material for secrets",
-    olderRelease: "0.2.0 or earlier keeps its own state of each key",
   },
   applicationKeys: {
     title: "Key material for applications",
@@ -144,12 +130,10 @@ export const storedState = {
     failover:
       "Every version that the survivor has still decrypts. The lost region returns the others",
     restore: "Later versions are received from the other regions. `--new-keys` rotates every key",
-    olderRelease: "0.7.0 or earlier has none, and cannot follow once a key is used",
   },
   services: {
     title: "Managing services and rotation functions",
     ...withIdentities,
-    olderRelease: "0.1.0 has none; the regions that have them keep them",
   },
   rules: {
     title: "Replication rules and stand-ins",
@@ -158,7 +142,6 @@ export const storedState = {
     failback: "The lost region's own apply again",
     restore: "Brought up to date from the other region's copy",
     emptyRegion: "Received from the survivor",
-    olderRelease: "0.2.0 or earlier keeps no copy",
   },
   leases: {
     title: "Leased logins",
@@ -168,7 +151,6 @@ export const storedState = {
     failback: "The same",
     restore: "The same, once the region is resumed. `--new-keys` revokes them all",
     emptyRegion: "Found in the database, once the region is the secret's primary",
-    olderRelease: "0.2.0 or earlier creates none, and returns the settings as the value",
   },
   proposals: {
     title: "Proposals",
