@@ -64,15 +64,6 @@ export const folderRule =
   "a folder has up to 500 letters, digits and characters of /_+=.@!-, and its first part is not empty and does not start with !";
 
 /**
- * Returns the feature that a node must support to parse a definition. `names` lists the
- * definition's folder and sources. A folder that starts with a slash, such as `/shop/prod/`, needs
- * a later feature level than other folders.
- */
-export function featureNeededToParse(names: readonly string[]): "environments" | "leadingSlash" {
-  return names.some((name) => /^\/.*\/$/.test(name)) ? "leadingSlash" : "environments";
-}
-
-/**
  * These are the rules for each list in a definition. docs/reference/limits.md repeats the limits.
  */
 const listRules = {

@@ -1,14 +1,10 @@
 // The kinds of secret whose value is produced for each reader, by their owning service. The core
 // asks what a secret can do; the feature that serves a kind supplies its behaviour.
 import { leaseService, parseLeaseVersion, leasedName } from "./leases.ts";
-import { since } from "./feature-levels.ts";
 import { leasedReason } from "./skip-leased.ts";
 import { quotedCommand } from "./commands/remedy.ts";
 
 export interface ProducedKind {
-  readonly title: string;
-  /** The first feature level that serves it. */
-  readonly since: number;
   /** The error of an operation that needs a stored value. */
   readonly error: "secret_leased";
   /** Why a tool cannot copy its value, and what to do instead. */
@@ -23,8 +19,6 @@ export const producedKinds: ReadonlyMap<string | undefined, ProducedKind> = new 
   [
     leaseService,
     {
-      title: "leased secret",
-      since: since.leases,
       error: "secret_leased",
       withoutValue: `${leasedReason}. Create it again with ${quotedCommand("lease create")}`,
       outdated: pastPeriods,

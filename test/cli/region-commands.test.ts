@@ -243,8 +243,8 @@ describe("holdfast region", () => {
     );
     assert.equal(exitCode, 1);
     assert.deepEqual(requests.slice(1), [
-      ["SwitchOver", { to: "us-east-1", prefix: "db", name: "db", dryRun: true }],
-      ["SwitchOver", { to: "us-east-1", prefix: "db", name: "db" }],
+      ["SwitchOver", { to: "us-east-1", name: "db", dryRun: true }],
+      ["SwitchOver", { to: "us-east-1", name: "db" }],
       ["ListEnvironments", { check: true }],
     ]);
   });

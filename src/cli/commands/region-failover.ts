@@ -6,7 +6,6 @@ import { checkEnvironments } from "../../contract/health/environments.ts";
 import {
   defaultMoveWaitSeconds,
   isPartlyCounted,
-  moveScope,
   untilComplete,
   describeConsulted,
   describeTornBatch,
@@ -228,7 +227,7 @@ function problemsText({ problems }: { readonly problems: readonly string[] }): s
 }
 
 function scopeOf({ prefix, secret: name, dryRun }: MoveFlags): FailBackRequest {
-  return moveScope({ prefix, name, dryRun });
+  return { prefix, name, dryRun };
 }
 
 type Moved = SwitchOverResponse | FailOverResponse | FailBackResponse;

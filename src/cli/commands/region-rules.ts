@@ -182,7 +182,7 @@ function describeFailedPlan(error: unknown): string | undefined {
 }
 
 /** Waiting cannot resolve `blockers`. `obstacles` explain why a wait does not finish. */
-const blockers = ["identities_not_shared", "upgrade_needed"];
+const blockers = ["identities_not_shared"];
 const obstacles = [...blockers, "unreachable", "failed_replica"];
 
 function isBlocked({ findings }: CheckReadinessResponse): boolean {

@@ -5,8 +5,12 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useQuery } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
-import { isPartlyCounted, moveScope } from "../../features/replication/shared/region-moves.ts";
-import type { FailOverResponse, RegionLink } from "../../generated/public-contract.ts";
+import { isPartlyCounted } from "../../features/replication/shared/region-moves.ts";
+import type {
+  FailBackRequest,
+  FailOverResponse,
+  RegionLink,
+} from "../../generated/public-contract.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { TextField } from "../ui/fields.tsx";
@@ -70,12 +74,12 @@ function useScope({ move, links }: MoveProps) {
     name: { label: "Secret", input: SecretInput, when: ({ scope }) => scope === "name" },
   });
   const { other, scope: kind, prefix, name } = form.values;
-  const byKind: Record<string, [object, string]> = {
+  const byKind: Record<string, [FailBackRequest, string]> = {
     prefix: [{ prefix }, `Names that start with ${prefix}`],
     name: [{ name }, name],
   };
-  const [given, words] = byKind[kind] ?? [{}, "All secrets"];
-  return { form, other, scope: moveScope(given), words };
+  const [scope, words] = byKind[kind] ?? [{}, "All secrets"];
+  return { form, other, scope, words };
 }
 
 function Steps({ move, links }: MoveProps): ReactNode {

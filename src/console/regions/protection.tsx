@@ -5,7 +5,7 @@ import type { ReactNode } from "react";
 import type { ProtectionRule } from "../../generated/public-contract.ts";
 import { describeStopped } from "../../features/replication/shared/stopped-environments.ts";
 import type { RequestOf } from "../api.ts";
-import { codeOf, useCall } from "../ui/calls.ts";
+import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { pairsIn } from "../ui/form.tsx";
@@ -71,8 +71,6 @@ function tagsOf({ tags }: ProtectionRule): string {
 
 function StoppedEnvironments(rule: RequestOf<"PlanUnprotectRegion">): ReactNode {
   const query = useCall("PlanUnprotectRegion", rule);
-  // During an upgrade, a node of an earlier release may get the call.
-  if (codeOf(query.error) === "unknown_operation") return null;
   return (
     <Loaded query={query}>
       {(plan) => {

@@ -91,17 +91,8 @@ export const regionErrors = {
   region_too_old: error<{ region: string }>(
     invalidState,
     ({ region }) =>
-      `Cannot move environments to ${region}, because its release cannot serve them. Upgrade every node there, and run the command again.`,
-  ),
-  region_lacks_feature: error<{ region: string; feature: string }>(
-    invalidState,
-    ({ region, feature }) =>
-      `The release in ${region} does not support ${feature}. Upgrade every node there first.`,
-  ),
-  region_lacks_shares: error<{ region: string }>(
-    invalidState,
-    ({ region }) =>
-      `The release in ${region} does not support shares, which every region with these identities must. Upgrade every node there first.`,
+      `The release in ${region} is too old for the other region, which needs 0.9.0 at feature level 19. ` +
+      `Upgrade every node of ${region} to 0.9.0 first, without maxFeatureLevel, or stop every node there and start the newer release.`,
   ),
   region_ambiguous: error<{ regions: readonly string[] }>(invalidParameter, ({ regions }) =>
     regions.length === 0

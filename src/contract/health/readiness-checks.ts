@@ -53,19 +53,6 @@ export const readiness = {
       ["from", commandLine("region compare", "TO")],
     ],
   },
-  upgrade_needed: {
-    summary: "Regions that accept no replicas from rules until all of their nodes are upgraded",
-    fixes: [
-      ["to", commandLine("status")],
-      ["to", "upgrade every node"],
-    ],
-  },
-  release_too_old: {
-    names: ["ListSecrets", "ListPrincipals", "ListIdentityProviders"],
-    summary:
-      "Grants, environments, leased secrets and sign-ins that the release of TO cannot serve",
-    fixes: [["to", "upgrade every node"]],
-  },
   identities_not_shared: {
     summary:
       "Regions that lack the principals, policies and keys of FROM, and would lose their own by following it",
@@ -210,14 +197,6 @@ export const readiness = {
   sso_redirect_differs: {
     summary: "Console URLs of FROM that TO does not use, so that single sign-on would fail there",
     fixes: [["to", "restart every node with the console enabled, and URL in console.url"]],
-  },
-  target_not_checked: {
-    isGap: true,
-    summary: "Regions that report no health or settings until their leader is upgraded",
-    fixes: [
-      ["to", commandLine("doctor")],
-      ["to", "upgrade every node"],
-    ],
   },
   primary_inactive: {
     isWarning: true,

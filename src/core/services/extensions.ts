@@ -29,15 +29,6 @@ import type { Sync } from "../../generated/record-types.ts";
 /** Every operation and stream, including those between nodes. */
 export type Served = CallName | OperationName;
 
-export type ReplicatedFeature =
-  | "shares"
-  | "protectedEnvironments"
-  | "owners"
-  | "applicationKeys"
-  | "retiredRegions"
-  | "trusts"
-  | "syncs";
-
 export interface Extensions {
   /**
    * Gives the permissions that each operation requires. If no feature serves an operation, its
@@ -233,11 +224,6 @@ export interface OtherRegions {
     region: string,
     keyIds: readonly string[],
   ) => Promise<ReadonlyMap<string, KeyReport> | undefined>;
-  /**
-   * Throws `RefusedError` if a region with the same identities may not support the feature. Call it
-   * before you store something that replicates to those regions, such as a share.
-   */
-  readonly requireSupport: (call: OperationCall, feature: ReplicatedFeature) => Promise<void>;
 }
 
 /**

@@ -3,7 +3,6 @@
 import { epochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { encryptionLimits } from "../../contract/limits.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import type {
   ApplicationKeys,
@@ -75,7 +74,6 @@ export class KeyLife implements ApplicationKeys {
       refuseIfUsed(records.get(table, keyId)?.usedAt);
     };
     requireUnusedHere({ records: recordsIn(deps.group.view) });
-    if (!supports(deps.group.view, "applicationKeys")) return requireUnusedHere;
     if (mayHaveForgottenUse(deps, keyId)) {
       throw refuseCall("kms_key_has_data", { isRestored: true });
     }

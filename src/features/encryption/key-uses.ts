@@ -14,7 +14,7 @@ import { needKey } from "../../core/services/keys/change-key.ts";
 import type { Handler } from "../../core/services/operation-call.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { FoundKey } from "./key-cache.ts";
-import { findOlderRegion, managingRegion, noteKeysInUse } from "./regions.ts";
+import { managingRegion, noteKeysInUse } from "./regions.ts";
 import { markUnsent } from "./sharing.ts";
 
 const { applicationKey: table } = recordTables;
@@ -34,11 +34,6 @@ export const noteKeyUse: Handler<"NoteKeyUse"> = async (call, { keyId }) => {
     }
     const application = records.get(table, keyId);
     if (application === undefined || (application.usedAt ?? -1) >= usedAt) return;
-    // The first use would end that region's replication, also of secrets.
-    const region = findOlderRegion(deps, records, "upgraded");
-    if (region !== undefined) {
-      throw refuseCall("region_lacks_feature", { region, feature: "encryption for applications" });
-    }
     records.put(table, keyId, { ...application, usedAt });
     noteKeysInUse(records);
     if (managingRegion(deps, records) !== deps.identity.region) markUnsent({ records }, keyId);

@@ -1,6 +1,4 @@
 // The other regions that hold the same keys, and whether this region may create versions for them.
-import { since } from "../../contract/feature-levels.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import type { KeyReport } from "../../core/services/extensions.ts";
@@ -12,7 +10,6 @@ const { firstStart, identityHome, region: knownRegions } = recordTables;
 /** The table of one-time events replicates, and only the presence of this record matters. */
 const inUseId = "keys-in-use";
 
-/** Once any key is used, a region that could not hold its material is refused as a follower. */
 export function areKeysInUse(records: RecordReader): boolean {
   return records.get(firstStart, inUseId) !== undefined;
 }
@@ -35,32 +32,8 @@ export function otherRegions({ identity }: ServiceDeps, records: RecordReader): 
   );
 }
 
-/**
- * Returns a linked region that could not store material. `ifUnreported` says what to assume of a
- * region that has not reported its feature level yet.
- */
-export function findOlderRegion(
-  deps: ServiceDeps,
-  records: RecordReader,
-  ifUnreported: "older" | "upgraded",
-): string | undefined {
-  if (areKeysInUse(records)) return undefined;
-  return otherRegions(deps, records).find((each) => {
-    const known = records.get(knownRegions, each);
-    if (known === undefined) return false;
-    const { featureLevel } = known;
-    return featureLevel === undefined
-      ? ifUnreported === "older"
-      : featureLevel < since.applicationKeys;
-  });
-}
-
 export function mayCreateVersions(deps: ServiceDeps, records: RecordReader): boolean {
-  return (
-    supports(deps.group.view, "applicationKeys") &&
-    decidesHere(records, deps.identity.region) &&
-    findOlderRegion(deps, records, "older") === undefined
-  );
+  return decidesHere(records, deps.identity.region);
 }
 
 /** Has the reports of each region by key ID, or undefined for a region that did not respond. */

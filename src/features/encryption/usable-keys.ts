@@ -2,12 +2,11 @@
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { identifyKey, mayDo } from "../../core/keys/key-states.ts";
 import { defaultKeyAlias } from "../../core/keys/keyring-record.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { noSuchKey } from "../../core/services/keys/change-key.ts";
 import type { Key, KeyMaterial } from "../../generated/record-types.ts";
 import { lookUpKey, type FoundKey } from "./key-cache.ts";
-import { findOlderRegion, managingRegion } from "./regions.ts";
+import { managingRegion } from "./regions.ts";
 import { parseCiphertext } from "./request-parts.ts";
 import { encryptingVersion } from "./versions.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
@@ -80,14 +79,8 @@ export function explainNoMaterial(deps: ServiceDeps, { linked }: Key): string {
   const manager = managingRegion(deps, records);
   if (manager !== deps.identity.region) {
     return linked === true
-      ? `Its material has not arrived from ${manager}, which makes it once every region runs this release.`
+      ? `Its material has not arrived from ${manager} yet.`
       : `It exists only in this region, and only ${manager} makes material for applications. Create a key there, or fail over if that region is lost.`;
   }
-  if (!supports(deps.group.view, "applicationKeys")) {
-    return "It gets its material once every node of this region runs this release.";
-  }
-  const older = findOlderRegion(deps, records, "older");
-  return older === undefined
-    ? "Its material is being generated. Try again in a few seconds."
-    : `It gets its material once ${older} responds, with this release on every node.`;
+  return "Its material is being generated. Try again in a few seconds.";
 }

@@ -6,7 +6,6 @@
 import { backoffMs } from "../../base/backoff.ts";
 import { mayDo } from "../../core/keys/key-states.ts";
 import { defaultKeyAlias } from "../../core/keys/keyring-record.ts";
-import { featureLevel } from "../../core/machine/feature-level.ts";
 import { allOf, contentsOf } from "../../core/services/all-records.ts";
 import {
   BackgroundJob,
@@ -52,7 +51,7 @@ export class VersionJob extends BackgroundJob {
     super(deps, {
       name: "key versions",
       conditions: { services, runsOn: "leader", needsKeys: true },
-      watches: () => `${featureLevel(group.view)} ${group.view.counters().recordRevision}`,
+      watches: () => `${group.view.counters().recordRevision}`,
       round: () => this.round(),
       firstMs: 0,
       retryMs: 1_000,

@@ -31,7 +31,7 @@ import { proposals } from "../proposals/feature.ts";
 import type { StatusResponse } from "../../generated/public-contract.ts";
 import { StandbyWrites } from "./misdirected-writes.ts";
 import { ActiveRegion } from "./active-region.ts";
-import { regionCheck } from "./region-support.ts";
+import { withLevelCheck } from "./region-levels.ts";
 import { environments } from "../environments/feature.ts";
 import { encryption } from "../encryption/feature.ts";
 import { askAboutKeys } from "./key-reports.ts";
@@ -60,7 +60,8 @@ export const replication = defineFeature({
   start(node: Node) {
     const { services, clock, later, onFatal, jobs } = node;
     const regionCaller = new RegionCaller(node.certificates.peer);
-    const wire = unlessOnHold(regionCaller, services);
+    const unchecked = unlessOnHold(regionCaller, services);
+    const wire = withLevelCheck(unchecked);
     const service = regionService(node);
     const fetchLatest = createFetchLatest({ service, wire });
     const linkDeps = { service, wire, clock, later, onFatal, fetchLatest };
@@ -70,7 +71,7 @@ export const replication = defineFeature({
       onRound: replicationRules.poll.bind(replicationRules),
     });
     const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
-      wire.ask(ticket, "join", request);
+      unchecked.ask(ticket, "join", request);
     const primaries = new RemotePrimaries(wire);
     const { tickMs, electionTicks } = node.configuration.raft;
     const activity = new ActiveRegion(node, wire, tickMs * electionTicks);
@@ -91,7 +92,6 @@ export const replication = defineFeature({
       otherRegions: {
         isPrimaryIn: (region, name) => primaries.isPrimaryIn(services.group.view, region, name),
         askAboutKeys: askAboutKeys(services, wire),
-        requireSupport: regionCheck(wire, links.featureLevelOf.bind(links)),
       },
       activity,
       misdirected,

@@ -1,7 +1,6 @@
 // A region tells another what it has of some keys: their states, versions and last use, but no
 // material. The question and its answer are fields of an offer.
 import { setTimeout as sleep } from "node:timers/promises";
-import { since } from "../../contract/feature-levels.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import type { KeyReport, OtherRegions } from "../../core/services/extensions.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
@@ -46,8 +45,7 @@ export function askAboutKeys(
         const response = await Promise.race([wire.ask(known, "offer", offer), late]);
         if (response === undefined) return undefined;
         // A region that no longer shares identities with this one says nothing, but has its keys.
-        const couldReport = (known.featureLevel ?? 0) >= since.applicationKeys;
-        if (couldReport && !response.keys?.length) return undefined;
+        if (!response.keys?.length) return undefined;
         for (const each of response.keys ?? []) reports.set(textOr(each.keyId), toReport(each));
       }
     } catch (error) {

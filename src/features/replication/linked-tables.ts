@@ -20,30 +20,8 @@ import {
   sharedTableNames,
   type SharedTableName,
 } from "../../core/storage/codecs/record-tables.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { dropLink } from "./retire-regions.ts";
 import * as encryption from "../encryption/api.ts";
-
-/**
- * The version of the identity protocol. An increase makes followers receive every record again.
- * Increase it when a table is added. Format 2 exists because a format 1 sender could skip a change.
- */
-const identityFormat = 8;
-
-/** The first format with the records of people. */
-export const peopleFormat = 5;
-
-/** The first format that says where the identities began, and whose changes they include. */
-export const lineageFormat = 6;
-
-/** The first format with the material of keys for applications. */
-export const applicationKeysFormat = 7;
-
-/** A region uses a format only once all of its nodes know its tables. */
-export function ownFormat(view: Parameters<typeof supports>[0]): number {
-  if (supports(view, "retiredRegions")) return identityFormat;
-  return supports(view, "applicationKeys") ? applicationKeysFormat : applicationKeysFormat - 1;
-}
 
 export interface RecordTarget {
   readonly view: QueryView;
@@ -54,9 +32,7 @@ export interface RecordTarget {
 
 export interface LinkedTable {
   readonly name: string;
-  /** The first `identityFormat` that includes the table; absent if every format does. */
-  readonly since?: number;
-  /** Followers send the table back to a source that lacked it on 0.1.0. It has no credentials. */
+  /** Followers return it to a source whose data, from 0.1.0, lacks it. It has no credentials. */
   readonly isRetained?: true;
   /** Returns a copy that the caller wipes, or undefined for a record that is not replicated. */
   readonly pack: (content: Uint8Array, keyring: Keyring, id: string) => Uint8Array | undefined;
@@ -89,7 +65,6 @@ const accessTokens: LinkedTable = {
 /** A trust never changes, so one that differs is new, and has no last use to keep. */
 const trusts: LinkedTable = {
   ...identical(recordTables.trust),
-  since: 8,
   pack: (content) =>
     recordTables.trust.encode({ ...recordTables.trust.decode(content), ...unused }),
   textOf: (content) => `trust of ${recordTables.trust.decode(content).principal}`,
@@ -115,7 +90,6 @@ const accessKeys: LinkedTable = {
 /** Each region wraps the session key with its own keys, as it does access keys. */
 const sessionKeys: LinkedTable = {
   ...identical(sessionKey),
-  since: 3,
   pack: (content, keyring) => {
     const record = sessionKey.decode(content);
     using secret = keyring.openSessionKey(record.id, record.sealedKey);
@@ -189,7 +163,6 @@ const keyAliases: LinkedTable = {
 /** A follower keeps every version, and returns those that the source lacks (returned-keys.ts). */
 const applicationKeys: LinkedTable = {
   name: recordTables.applicationKey.name,
-  since: applicationKeysFormat,
   pack: encryption.packMaterial,
   take: encryption.takeFromSource,
   confirm: encryption.markSent,
@@ -200,7 +173,6 @@ const applicationKeys: LinkedTable = {
 /** Each region encrypts the client secrets with its own keys. */
 const signOnClients: LinkedTable = {
   ...identical(signOn),
-  since: 4,
   pack: (content, keyring) =>
     signOn.encode(
       withSecrets(content, (provider, sealed) => {
@@ -220,7 +192,6 @@ const signOnClients: LinkedTable = {
 /** Each region encrypts a destination's credential with its own keys. */
 const syncs: LinkedTable = {
   ...identical(recordTables.sync),
-  since: 8,
   pack: (content, keyring) => {
     const sync = recordTables.sync.decode(content);
     using secret =
@@ -246,7 +217,7 @@ function withSecrets(
   return { clients };
 }
 
-/** A region of release 0.3.0 drops `trustsAddresses`, and without it every address is trusted. */
+/** A provider that 0.3.0 stored lacks `trustsAddresses`, which means that it trusts all. */
 const identityProviders: LinkedTable = {
   ...identical(recordTables.identityProvider),
   take: ({ records }, name, packed) => {
@@ -261,7 +232,6 @@ const identityProviders: LinkedTable = {
 /** A follower keeps what it knows of a person, and sends that to the source. */
 const people: LinkedTable = {
   ...identical(recordTables.person),
-  since: peopleFormat,
   take: (target, id, packed) => {
     const received = recordTables.person.decode(packed);
     const isAhead = !isSameRecord(mergePerson(target.records, received), received);
@@ -286,7 +256,6 @@ function markSent({ records }: RecordTarget, id: string): void {
  */
 const revocations: LinkedTable = {
   ...identical(recordTables.revocation),
-  since: 1,
   take: ({ records }, id, packed) => {
     const received = recordTables.revocation.decode(packed);
     records.put(recordTables.revocation, id, received);
@@ -298,7 +267,6 @@ const revocations: LinkedTable = {
 /** A region that was still linked with a retired one needs no command of its own. */
 const retiredRegions: LinkedTable = {
   ...identical(recordTables.retiredRegions),
-  since: 8,
   take: ({ records }, id, packed) => {
     const received = recordTables.retiredRegions.decode(packed);
     records.put(recordTables.retiredRegions, id, received);
@@ -312,7 +280,6 @@ const firstStarts: LinkedTable = { ...identical(firstStart), isRemovable: () => 
 /** A local registration wins over a shared one: a function's address may differ by region. */
 const rotationFunctions: LinkedTable = {
   name: rotationFunction.name,
-  since: 1,
   isRetained: true,
   pack: (content) => {
     const known = rotationFunction.decode(content);
@@ -341,19 +308,18 @@ const replicated: Readonly<Record<SharedTableName, LinkedTable>> = {
   keyAlias: keyAliases,
   applicationKey: applicationKeys,
   rotationFunction: rotationFunctions,
-  managingService: { ...identical(recordTables.managingService), since: 1, isRetained: true },
+  managingService: { ...identical(recordTables.managingService), isRetained: true },
   revocation: revocations,
   sessionKey: sessionKeys,
   grants: {
     ...identical(recordTables.grants),
-    since: 4,
     textOf: (content) => `grants of ${recordTables.grants.decode(content).holder}`,
   },
   trust: trusts,
-  approvalRules: { ...identical(recordTables.approvalRules), since: 4 },
-  accessRequest: { ...identical(recordTables.accessRequest), since: 4 },
+  approvalRules: identical(recordTables.approvalRules),
+  accessRequest: identical(recordTables.accessRequest),
   signOn: signOnClients,
-  syncDestinations: { ...identical(recordTables.syncDestinations), since: 8 },
+  syncDestinations: identical(recordTables.syncDestinations),
   sync: syncs,
   person: people,
   retiredRegions,

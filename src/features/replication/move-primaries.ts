@@ -2,7 +2,6 @@
 // nothing, or without it. Each call does a bounded amount of work, and the next call continues.
 import { regionOf } from "../../base/arn.ts";
 import { type EpochMs, epochMs } from "../../base/ids.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import {
   isMatched,
   rulesFor,
@@ -80,8 +79,7 @@ export async function handOverPrimaries(
   { kind, destination, includes, visit, requireResponse }: Handover,
   options: MoveOptions,
 ): Promise<PrimariesMoved> {
-  const isReturn = kind === "failback" && supports(call.deps.group.view, "return");
-  const mark = isReturn ? { returned: true as const } : {};
+  const mark = kind === "failback" ? { returned: true as const } : {};
   const waiting: string[] = [];
   const wait = ({ name }: SecretRecord): false => {
     if (waiting.length < maxNamed) waiting.push(name);
@@ -118,7 +116,7 @@ export async function handOverPrimaries(
         copy.region === to ? owedCopy(copy, "lead", at) : copy,
       );
       const next = withNewHome(placement, { home: to, grantedBy: regionOf(arn), copies });
-      const origin = kind === "failback" ? mark : originAfter(call, placement, next);
+      const origin = kind === "failback" ? mark : originAfter(placement, next);
       return { kind: "placed", placement: { ...next, ...origin } };
     },
   });
@@ -149,12 +147,11 @@ function keepsReplicaIn(call: OperationCall, secret: SecretRecord, region: strin
 
 /** Keeps track of where a secret began, through any number of failovers and switchovers. */
 function originAfter(
-  { deps }: Pick<OperationCall, "deps">,
   before: Placement,
   { home, grantedBy }: Placement,
 ): Pick<Placement, "began" | "returned"> {
   const began = before.supersededBy ? before.home : originOf(before);
-  if (began === undefined || !supports(deps.group.view, "followUps")) return {};
+  if (began === undefined) return {};
   if (began !== home) return { began };
   // A switchover may be meant to last, so a failback undoes only the move that followed it.
   const wasTaken = before.grantedBy === before.home || before.began !== undefined;
@@ -187,7 +184,7 @@ export function takeOverPrimaries(
     plan: (secret) => {
       if (secret.placement === undefined || !includes(secret)) return undefined;
       const next = takenOver(call, secret.placement, from);
-      const placement = { ...next, ...originAfter(call, secret.placement, next) };
+      const placement = { ...next, ...originAfter(secret.placement, next) };
       const rotation = pausedRotation(secret, call.deps.group.stateTime());
       if (rotation === undefined) return { kind: "placed", placement };
       const policy = call.deps.group.view.resourcePolicy(secret.name);

@@ -5,7 +5,6 @@ import { arnSuffix, storedSecretArn } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import type { Orphan } from "../../generated/record-types.ts";
 import type { RecordWrite } from "../../core/machine/change-records.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { historyOf, newestEntry } from "../../core/machine/history-records.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { labelsOn } from "../../core/secrets/labels.ts";
@@ -106,7 +105,6 @@ function writerOf(
   secret: SecretRecord,
   versionId: VersionId | undefined,
 ): string | undefined {
-  if (!supports(view, "standby")) return undefined;
   return historyOf(view, secret).entries.findLast(({ versions = [], at, latest = at }) =>
     versionId === undefined ? secret.changedAt <= latest : versions.includes(versionId),
   )?.by;
@@ -138,7 +136,6 @@ function lastWrite(view: StateView, secret: SecretRecord, placement: Placement):
     state === "running" && purpose === "rotation" && secret.versions.has(versionId);
   const isInHistory =
     secret.placement !== undefined &&
-    supports(view, "sharedHistory") &&
     secret.changedAt <= latest &&
     (!secret.rotation || isRotating) &&
     explicitCopies(secret).length === 0;

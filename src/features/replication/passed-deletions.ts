@@ -2,7 +2,6 @@
 // they tell each other, in a form that only a holder of the secret can read or produce.
 import { arnSuffix, storedSecretArn } from "../../base/arn.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { decodePurged, purgedTable } from "../../core/machine/history.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
@@ -78,9 +77,8 @@ export async function applyDeletion(
     family: placement?.family,
   };
   const history = { after: "", since: 0, entries: [], purged: [purged] };
-  const removal = { name, found: { arn, placement }, change: { kind: "removed" } } as const;
   const secrets = [
-    supports(call.deps.group.view, "sharedHistory") ? { ...removal, history } : removal,
+    { name, found: { arn, placement }, change: { kind: "removed" as const }, history },
   ];
   await propose(call, { kind: "place_secrets", expected: [], writes: [], secrets });
 }

@@ -1,5 +1,5 @@
-// Tracks peers that lack records because they never had them: rebuilt regions, and those that ran
-// 0.1.0. Such records were not deleted, so the peer's identities must not replace this region's.
+// Tracks peers that lack records because they never had them: rebuilt regions, and those whose data
+// is from 0.1.0. Such records were not deleted, so the peer's identities must not replace ours.
 import { hasSameBytes } from "../../base/bytes.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
@@ -87,19 +87,18 @@ export function isParticipant(view: Pick<StateView, "record">, region: string): 
 }
 
 /**
- * Records whether an offer's sender lacks the tables added after 0.1.0. Once upgraded, a follower
- * receives them within a round; a source lacks them until this region has sent its records back.
+ * Releases 0.2.0 to 0.9.0 stored `lacksTables` for a peer that ran 0.1.0. A follower receives those
+ * tables within a round, but a source lacks them until this region has returned its records.
  */
-export async function noteRelease(
+export async function forgetLackedTables(
   call: ProposingCall,
-  { region, lacksTables: lacked = false }: KnownRegion,
-  { identityFormat, identityEpoch }: Fields<"RegionOffer">,
+  { region, lacksTables }: KnownRegion,
+  { identityEpoch }: Fields<"RegionOffer">,
 ): Promise<void> {
   const isSource = counterOf(identityEpoch, "an epoch") > 0;
-  const lacksTables = (identityFormat ?? 0) === 0 || (lacked && isSource);
-  if (lacksTables === lacked) return;
+  if (lacksTables !== true || isSource) return;
   await changeRecords(call, (records) => {
-    putGaps(records, region, { lacksTables });
+    putGaps(records, region, { lacksTables: false });
   });
 }
 

@@ -1,7 +1,6 @@
 // The record of a permanent deletion is history that has no document to travel with. It is sent to
 // the regions that held the secret or were about to, such as one that has been rebuilt since.
 import { arnIn, arnSuffix, storedSecretArn } from "../../base/arn.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { decodePurged, purgedTable } from "../../core/machine/history.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
@@ -60,7 +59,7 @@ export async function unknownPurged(
   }: { readonly view: QueryView } & Readonly<Record<"from" | "region", string>>,
   items: readonly Fields<"PurgedItem">[] | null | undefined,
 ): Promise<readonly PurgedRecord[]> {
-  if (!items?.length || !supports(view, "followUps") || !isSharedWith(view, from)) return [];
+  if (!items?.length || !isSharedWith(view, from)) return [];
   const unknown = new Map<string, PurgedRecord>();
   for (const record of items.slice(0, maxRecords).map(purgedFrom)) {
     const { id, arn } = record;

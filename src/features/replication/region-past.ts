@@ -1,7 +1,6 @@
 // A region that was rebuilt empty cannot know that it had a predecessor, whose audit logs are gone.
 // Its peers notice the new keys, and report that to it.
 import { hasSameBytes } from "../../base/bytes.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
@@ -26,7 +25,7 @@ export function rebuiltAt(view: StateView, region: string): number {
 export function putPast(records: PlannedRecords, view: StateView, card: KnownRegion): void {
   const { region, signingKey, knownSince } = card;
   const earlier = records.get(regions, region) ?? records.get(pasts, region);
-  if (earlier === undefined || !supports(view, "regionPast")) return;
+  if (earlier === undefined) return;
   const isSame = hasSameBytes(earlier.signingKey, signingKey);
   records.put(pasts, region, {
     signingKey,
@@ -43,7 +42,7 @@ export async function noteOwnRebuild(call: ProposingCall, at: number): Promise<v
     identity,
   } = call.deps;
   if (at === 0 || rebuiltAt(view, identity.region) > 0) return;
-  if (view.forgottenTimes().length > 0 || !supports(view, "regionPast")) return;
+  if (view.forgottenTimes().length > 0) return;
   await changeRecords(call, (records) => {
     records.put(pasts, identity.region, { signingKey: new Uint8Array(), rebuiltAt: at });
   });

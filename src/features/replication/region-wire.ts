@@ -24,9 +24,15 @@ export interface RegionWire {
   ): Promise<LinkResponse<Call>>;
 }
 
+/**
+ * The version of the identity protocol. An increase makes followers receive every record again.
+ * Increase it when a table is added to linked-tables.ts.
+ */
+export const identityFormat = 8;
+
 /** Sends an empty offer. It claims a backlog, so that the peer keeps its last announcement. */
 export function probe(wire: RegionWire, region: KnownRegion): Promise<LinkResponse<"offer">> {
-  return wire.ask(region, "offer", { secrets: [], owed: 1 });
+  return wire.ask(region, "offer", { secrets: [], owed: 1, identityFormat });
 }
 
 /** No node of the region responded; the message says why. */

@@ -1,8 +1,6 @@
 // A region that was lost permanently leaves only its name. The record of that travels with the
 // identities, and each region that has it drops its own link and replicas.
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { since } from "../../contract/feature-levels.ts";
-import { requireSupport } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { rulesFrom } from "../../core/services/authorization/replication-rules.ts";
 import {
@@ -18,31 +16,17 @@ import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { identityHomeId, recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { RetiredRegion } from "../../generated/record-types.ts";
 import { withoutRegion } from "./identity-source.ts";
-import { lacksFeature } from "./region-support.ts";
 import { putRule, writeStandIn } from "./stored-rules.ts";
 import { replicationTables } from "./tables.ts";
 
 const { region: regions, identityHome: homes, keyReplacement: replacements } = recordTables;
 
-export interface LinkedLevel {
-  readonly region: string;
-  /** Undefined if the region has not reported it. */
-  readonly featureLevel?: number | undefined;
-}
-
-/**
- * Retires forgotten regions in the active one. `trusted` are the regions that remain, all of which
- * must understand what the secrets keep of a retired holder. Throws `upgrade_under_way` and
- * `region_lacks_feature`.
- */
+/** Retires forgotten regions in the active one. `trusted` are the regions that remain. */
 export function retireRegions(
   records: PlannedRecords,
   { group: { view }, identity }: ServiceDeps,
-  { lost, trusted }: { readonly lost: readonly string[]; readonly trusted: readonly LinkedLevel[] },
+  { lost, trusted }: { readonly lost: readonly string[]; readonly trusted: readonly string[] },
 ): void {
-  requireSupport(view, "retiredRegions");
-  const older = trusted.find(({ featureLevel = 0 }) => featureLevel < since.retiredRegions);
-  if (older !== undefined) throw lacksFeature(older.region, "retiredRegions");
   for (const region of lost) {
     const retired = { region, rules: rulesFrom(view, region), isDisabled: false };
     putRetired(records, [...retiredRegions(records), retired]);
@@ -58,12 +42,12 @@ export function retireRegions(
 function inheritStandbys(
   records: PlannedRecords,
   view: StateView,
-  { region, trusted }: { readonly region: string; readonly trusted: readonly LinkedLevel[] },
+  { region, trusted }: { readonly region: string; readonly trusted: readonly string[] },
 ): void {
   const standbys = records.get(recordTables.rulesCopy, region)?.otherStandbys ?? [];
   const rule = { prefix: "", tags: [], standby: true, createdAt: view.counters().lastAt };
   for (const each of trusted) {
-    if (standbys.includes(each.region)) putRule(records, each.region, rule);
+    if (standbys.includes(each)) putRule(records, each, rule);
   }
 }
 

@@ -6,7 +6,6 @@ import { without } from "../../base/objects.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
 import type { KnownRegion, ProtectionCopy } from "../../generated/record-types.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { standInId } from "../../core/services/authorization/known-principals.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
@@ -21,17 +20,13 @@ import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 const { rulesCopy: copies, replicationRules, standIn } = recordTables;
 
-function keepsCopy(view: StateView, region: string): boolean {
-  return supports(view, "recovery") && isSharedWith(view, region);
-}
-
 function digestOfCopy(content: Uint8Array): string {
   return digestOf(Buffer.from(content).toString("base64"));
 }
 
 /** The digest of the copy kept for `region`: empty if there is none yet, undefined if unused. */
 export function copyDigest(view: StateView, region: string): string | undefined {
-  if (!keepsCopy(view, region)) return undefined;
+  if (!isSharedWith(view, region)) return undefined;
   const stored = readRecord(view, copies, region);
   return stored ? digestOfCopy(copies.encode(without(stored, "newestCreatedAt"))) : "";
 }
@@ -42,7 +37,7 @@ export async function storeCopy(
   { region, clusterId }: KnownRegion,
   request: LinkRequest<"rules">,
 ): Promise<LinkResponse<"rules">> {
-  if (!keepsCopy(call.deps.group.view, region)) {
+  if (!isSharedWith(call.deps.group.view, region)) {
     throw refuseCall("identities_not_shared", { region });
   }
   const copy = copies.decode(bytesOr(request.copy));

@@ -4,7 +4,6 @@
 // history replaces the replica's.
 import { arnIn } from "../../base/arn.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import { decodePurged, purgedTable } from "../../core/machine/history.ts";
 import {
   historyOf,
@@ -26,7 +25,6 @@ import {
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { historyFrom, historyTo } from "../../core/storage/codecs/history-fields.ts";
 import { MalformedBytesError, type Fields } from "../../core/storage/codecs/internal-codec.ts";
-import { without } from "../../base/objects.ts";
 
 /** Older entries are dropped beyond this size; only hundreds of labels or tag keys reach it. */
 const maxBytes = 262_144;
@@ -53,12 +51,8 @@ export function entriesAfterFork(
   return fork === -1 ? undefined : own.entries.slice(fork + 1);
 }
 
-/** The digest of the newest history entry: empty if there is none, undefined if unsupported. */
-export function historyCursor(
-  view: StateView,
-  secret: SecretRecord | undefined,
-): string | undefined {
-  if (!supports(view, "sharedHistory")) return undefined;
+/** The digest of the newest history entry: empty if there is none. */
+export function historyCursor(view: StateView, secret: SecretRecord | undefined): string {
   const newest = secret && newestEntry(view, secret);
   return newest === undefined ? "" : entryDigest(newest);
 }
@@ -109,12 +103,11 @@ export function withHistory(
   const { name, change } = placed;
   const local = view.secret(name);
   const cursor = historyCursor(view, local);
-  if (change.kind === "placed" || cursor === undefined) return placed;
+  if (change.kind === "placed") return placed;
   const update = requireValid(name, historyFrom(field));
   if (update.after !== "" && update.after !== cursor) return undefined;
   const purged = update.purged.map((each) => ({
-    // A node of an earlier release would store the record without its regions.
-    ...(supports(view, "followUps") ? each : without(each, "regions")),
+    ...each,
     arn: arnIn(each.arn, from, region),
   }));
   const isReplaced =

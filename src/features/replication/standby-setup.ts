@@ -10,7 +10,7 @@ import { decidingRegion } from "../../core/services/regions/identity-home.ts";
 import { recordTables, identityHomeId } from "../../core/storage/codecs/record-tables.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import { findLender } from "./takeover.ts";
-import { retireRegions, type LinkedLevel } from "./retire-regions.ts";
+import { retireRegions } from "./retire-regions.ts";
 import { requireKnown } from "./known-regions.ts";
 import { isSharedWith } from "./peer-gaps.ts";
 import { isLinkError, type RegionWire } from "./region-wire.ts";
@@ -28,7 +28,7 @@ export function requireActive(records: PlannedRecords, here: string): void {
 }
 
 interface Admission {
-  readonly joining: LinkedLevel;
+  readonly joining: string;
   /** The regions that were linked before. */
   readonly linked: readonly KnownRegion[];
 }
@@ -46,9 +46,9 @@ export function admitStandby(
   const { identity, clock, group, access } = deps;
   requireActive(records, identity.region);
   const lender = findLender(group.view);
-  if (lender === joining.region) return true;
+  if (lender === joining) return true;
   if (lender !== undefined) {
-    const others = linked.filter(({ region }) => region !== joining.region);
+    const others = linked.filter(({ region }) => region !== joining);
     const lost = access.known
       .standsInFor()
       .filter((each) =>
@@ -60,11 +60,14 @@ export function admitStandby(
     retireRegions(records, deps, {
       // The lender is where the secrets began, so its name is the oldest.
       lost: [lender, ...lost.filter((each) => each !== lender)],
-      trusted: [joining, ...others.filter(({ clusterId }) => clusterId !== "")],
+      trusted: [
+        joining,
+        ...others.filter(({ clusterId }) => clusterId !== "").map(({ region }) => region),
+      ],
     });
   }
-  putShared(records, identity.region, joining.region);
-  putRule(records, joining.region, { prefix: "", tags: [], standby: true, createdAt: clock.now() });
+  putShared(records, identity.region, joining);
+  putRule(records, joining, { prefix: "", tags: [], standby: true, createdAt: clock.now() });
   return false;
 }
 

@@ -3,7 +3,6 @@
 import { regionOf } from "../../base/arn.ts";
 import { isReplica, originOf } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
-import { supports } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { type PlannedRecords, changeRecords } from "../../core/services/change-records.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
@@ -12,7 +11,6 @@ import { identityHome } from "./identity-source.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 export function beginTakeover(records: PlannedRecords, view: StateView, from: string): void {
-  if (!supports(view, "recovery")) return;
   const known = records.get(recordTables.takeover, from);
   // A repeated failover continues the first.
   if (known !== undefined && known.endOrder === undefined) return;

@@ -4,15 +4,12 @@ import type { QueryView } from "../../core/machine/state-view.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
 import { mergePerson } from "../people/api.ts";
-import { peopleFormat } from "./linked-tables.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 const { person, personUnsent } = recordTables;
 const max = { records: 200, bytes: 262_144 };
 
-/** `format`: the source's `identityFormat`. */
-export async function unsentPeople(view: QueryView, format: number): Promise<Uint8Array[]> {
-  if (format < peopleFormat) return [];
+export async function unsentPeople(view: QueryView): Promise<Uint8Array[]> {
   const range = { table: personUnsent.name, prefix: "", after: undefined, limit: max.records };
   const contents: Uint8Array[] = [];
   let bytes = 0;

@@ -11,7 +11,7 @@ import {
   type CaPhase,
   type CaStep,
 } from "../../contract/ca-phases.ts";
-import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { withoutPeriod } from "../../contract/health/finding.ts";
 import type { CaLaggard } from "../../generated/public-contract.ts";
 import type { KnownRegion, RegionAuthority } from "../../generated/record-types.ts";
@@ -164,12 +164,7 @@ export class CaRotation {
   async #send(record: RegionAuthority, to: KnownRegion): Promise<void> {
     const generation = generationOf(record);
     try {
-      await this.#deps.wire
-        .ask(to, "trust", { authority: bundleOf(record), generation })
-        .catch((error: unknown) => {
-          // An older release keeps the bundle of its peering, which must do between rotations.
-          if (!isTooOld(error) || record.rotation?.standby !== undefined) throw error;
-        });
+      await this.#deps.wire.ask(to, "trust", { authority: bundleOf(record), generation });
       await changeRecords(jobCall(this.#deps), (records) => {
         const known = records.get(recordTables.region, to.region);
         if (known?.knownSince !== to.knownSince) return;
@@ -178,8 +173,7 @@ export class CaRotation {
       this.#failures.delete(to.region);
     } catch (error) {
       if (!isLinkError(error)) throw error;
-      const cause = isTooOld(error) ? "it must be upgraded first" : (error as Error).message;
-      this.#failures.set(to.region, withoutPeriod(cause));
+      this.#failures.set(to.region, withoutPeriod((error as Error).message));
       this.#job.setOutcome({ error: "region_unreachable" });
     }
   }
@@ -188,13 +182,6 @@ export class CaRotation {
 /** Adding a CA, dropping one that never signed, and returning to the old one cut no node off. */
 function needsConfirmation(from: CaPhase, to: CaPhase): boolean {
   return to === "switched" || to === "finished" || from === "aborting";
-}
-
-function isTooOld(error: unknown): boolean {
-  return (
-    error instanceof RefusedError &&
-    ["unknown_operation", "upgrade_under_way"].includes(error.refusal.code)
-  );
 }
 
 async function requireAuthority({ deps, caller }: OperationCall): Promise<RegionAuthority> {

@@ -1,24 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { healthChecks } from "../../../src/contract/health/checks.ts";
-import { imitatedChecks, type CheckId } from "./drill.ts";
+import { imitatedChecks } from "./drill.ts";
 import { keyDrills } from "./key-drills.ts";
 import { nodeDrills } from "./node-drills.ts";
 import { runningDrills } from "./running-drills.ts";
 import { simulatedDrills } from "./simulated-drills.ts";
 import { wholeNodeDrills } from "./whole-node-drills.ts";
 
-/** The real cause is a region on a release before 0.4.0, which the drills only imitate. */
-const causedByOldReleases: readonly CheckId[] = [
-  "readiness/upgrade_needed",
-  "readiness/release_too_old",
-  "readiness/target_not_checked",
-];
-
 describe("the list of health checks", () => {
   it("has a drill that breaks the real thing for each check", () => {
     const inProcess = [...simulatedDrills, ...keyDrills].filter(
-      ({ check }) => !imitatedChecks.includes(check) || causedByOldReleases.includes(check),
+      ({ check }) => !imitatedChecks.includes(check),
     );
     const drills = [...inProcess, ...nodeDrills, ...wholeNodeDrills, ...runningDrills];
     const drilled = new Set<string>(drills.map(({ check }) => check));

@@ -25,7 +25,6 @@ import { to } from "../../features/replication/protected-fleet.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
 import { commandRows, type ByCommand } from "./command-evidence.ts";
 import { NodeSite } from "./node-drills.ts";
-import { release } from "./simulated-drills.ts";
 import { SimulatedSite } from "./simulated-site.ts";
 import { signingKey } from "./standby-drills.ts";
 import { once } from "node:events";
@@ -106,7 +105,6 @@ const regionRows: Readonly<Record<CheckOf<"status" | "leader">, readonly RegionL
   standby: [anHourPasses, noLink],
 };
 
-const noHealth: RegionLoss = ["the other region reports no health", release({ health: null })];
 const sealed: RegionLoss = [
   "this region cannot read its own state",
   (site) => {
@@ -118,11 +116,9 @@ const sealed: RegionLoss = [
 const readinessRows: Readonly<Record<CheckOf<"readiness">, RegionLoss>> = {
   unreachable: noLink,
   only_replicas: sealed,
-  upgrade_needed: noLink,
-  release_too_old: noLink,
   identities_not_shared: noLink,
   link_missing: noLink,
-  target_failing: noHealth,
+  target_failing: noLink,
   clock_differs: noLink,
   no_replica: sealed,
   environment_source_missing: sealed,
@@ -139,21 +135,20 @@ const readinessRows: Readonly<Record<CheckOf<"readiness">, RegionLoss>> = {
   stand_in_missing: noLink,
   regional_policy: noLink,
   replica_key_differs: noLink,
-  no_shared_host_name: noHealth,
-  certificate_name_missing: noHealth,
-  provider_not_allowed: noHealth,
-  sso_redirect_differs: noHealth,
-  target_not_checked: noHealth,
+  no_shared_host_name: noLink,
+  certificate_name_missing: noLink,
+  provider_not_allowed: noLink,
+  sso_redirect_differs: noLink,
   primary_inactive: sealed,
-  host_name_missing: noHealth,
-  webhook_missing: noHealth,
-  webhook_key_differs: noHealth,
-  console_url_differs: noHealth,
-  backups_missing: noHealth,
-  sso_missing: noHealth,
-  outbound_host_missing: noHealth,
-  limit_lower: noHealth,
-  target_at_risk: noHealth,
+  host_name_missing: noLink,
+  webhook_missing: noLink,
+  webhook_key_differs: noLink,
+  console_url_differs: noLink,
+  backups_missing: noLink,
+  sso_missing: noLink,
+  outbound_host_missing: noLink,
+  limit_lower: noLink,
+  target_at_risk: noLink,
 };
 
 /** Makes `stat` fail for a file, also for root. */

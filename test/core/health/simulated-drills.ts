@@ -2,11 +2,6 @@
 import { randomUUID } from "node:crypto";
 import { epochMs } from "../../../src/base/ids.ts";
 import type { BackupStatus, ClusterMember } from "../../../src/generated/public-contract.ts";
-import {
-  decodeLinkResponse,
-  encodeLinkResponse,
-  type LinkResponse,
-} from "../../../src/features/replication/region-wire.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
 import { allow, from, to } from "../../features/replication/protected-fleet.ts";
@@ -39,19 +34,6 @@ const repairMembers = members({});
 function backup(change: BackupStatus): Step {
   return ({ america: { machine } }) => (machine.backup = { ...machine.backup, ...change });
 }
-
-/** Europe responds as another release would. */
-export function release(response: LinkResponse<"readiness">): Step {
-  return ({ regions: { fleet } }) => {
-    fleet.network = async ({ call, body }, deliver) => {
-      const bytes = await deliver(body);
-      if (call !== "readiness") return bytes;
-      return encodeLinkResponse(call, { ...decodeLinkResponse(call, bytes), ...response });
-    };
-  };
-}
-
-const upgrade = release({});
 
 function write(secretString: string) {
   return { secretId: "db", secretString, clientRequestToken: randomUUID() };
@@ -280,23 +262,6 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     cause: ({ america }) => america.call("CreateWebhook", { name: "ops", url, signingKey }),
     prints: /^warning: Webhooks that eu-west-1 lacks: 1/,
     remedy: (_site, follow) => createWithKey(follow, url),
-  },
-  {
-    check: "readiness/upgrade_needed",
-    when: "a region of 0.1.0",
-    cause: async (site) => {
-      await site.regions.protect();
-      release({ featureLevel: 12 })(site);
-    },
-    prints: /in eu-west-1: upgrade every node/,
-    remedy: upgrade,
-  },
-  {
-    check: "readiness/target_not_checked",
-    when: "a region of 0.2.0",
-    cause: release({ health: null }),
-    prints: /in eu-west-1: upgrade every node/,
-    remedy: upgrade,
   },
   ...standbyDrills,
   {

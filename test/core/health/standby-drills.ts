@@ -2,7 +2,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
-import { ownFeatureLevel } from "../../../src/core/machine/feature-level.ts";
 import { versionToken } from "../../features/replication/fleet-in-process.ts";
 import { from, to } from "../../features/replication/protected-fleet.ts";
 import type { Drill, Follow } from "./drill.ts";
@@ -91,23 +90,6 @@ export const standbyDrills: readonly Drill<SimulatedSite>[] = [
     },
     prints: /in eu-west-1: holdfast region readiness --to us-east-1/,
     remedy: ({ regions }) => regions.create("db"),
-  },
-  {
-    check: "readiness/release_too_old",
-    when: "a grant on one secret, and a region of 0.3.0",
-    cause: async ({ america, europe, regions }) => {
-      await regions.protect();
-      await europe.call("SetStandIn", { region: from, enabled: true });
-      await regions.create("db");
-      await america.call("CreatePrincipal", { principal: "user/dan" });
-      await america.call("PutGrant", { holder: "user/dan", level: "read", prefix: "db" });
-      await regions.settle();
-      europe.announceLevel(14);
-    },
-    prints: /^ {2}grant on db to user\/dan$[^]*in eu-west-1: upgrade every node/m,
-    remedy: ({ europe }) => {
-      europe.announceLevel(ownFeatureLevel);
-    },
   },
   {
     check: "readiness/link_missing",

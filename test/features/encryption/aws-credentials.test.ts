@@ -1,7 +1,6 @@
 // The AWS credentials of a person who has a token: what they allow, and what ends them.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
-import { realWorld } from "../../../src/client/client-calls.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../../src/client/client.ts";
 import { bearerOf } from "../../../src/core/crypto/credential-text.ts";
 import { ConsoleCredentials } from "../../../src/features/sign-in/console-credentials.ts";
@@ -156,26 +155,5 @@ describe("the AWS credentials of a person with a token", () => {
     clock.advance(hourMs);
 
     await assert.rejects(client.whoAmI({}), { code: "credentials_expired" });
-  });
-});
-
-describe("a region with a member on an earlier release", () => {
-  before(async () => {
-    node = await startDevNode({ settings: { maxFeatureLevel: 18 } });
-  });
-  after(() => node[Symbol.asyncDispose]());
-
-  it("issues no AWS credentials for a token, because that member could not read them", async () => {
-    // The client retries this error, which need not take real time.
-    const world = { ...realWorld, wait: () => Promise.resolve() };
-    using client = new HoldfastClient(optionsFromEnvironment(node.environment), world);
-
-    await assert.rejects(client.getSignOnCredentials({}), { code: "upgrade_under_way" });
-  });
-
-  it("does not claim to have searched the audit log for the key behind an alias", async () => {
-    await node.client.createKey({ aliasName: KeyId });
-
-    assert.equal((await node.client.searchAudit({ secret: KeyId })).keyId, undefined);
   });
 });

@@ -2,14 +2,13 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { epochMs } from "../../../src/base/ids.ts";
-import { ownFeatureLevel } from "../../../src/core/machine/feature-level.ts";
 import { allOf } from "../../../src/core/services/all-records.ts";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
 import { putRevocation } from "../../../src/core/services/regions/revocation-records.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 import { callOn } from "../../core/services/access/known-user.ts";
 import { administrator, assertRefused } from "../../core/services/service-node.ts";
-import { from, outcomeOf, ProtectedFleet, to } from "../replication/protected-fleet.ts";
+import { from, ProtectedFleet, to } from "../replication/protected-fleet.ts";
 import type { RegionInProcess } from "../replication/region-in-process.ts";
 import {
   cutLink,
@@ -211,14 +210,6 @@ describe("the deletion of a key", () => {
     await assertRefused(remove(america), "kms_key_has_data", { silent: [to] });
   });
 
-  it("needs no force because of a standby on an earlier release", async () => {
-    europe.announceLevel(17);
-    await regions.settle();
-    await europe.call("FollowIdentities", { region: to, force: true });
-
-    assert.equal((await remove(america)).keyState, "PendingDeletion");
-  });
-
   it("needs force after a restore, which may have lost the key's first use", async () => {
     const backup = america.keep();
     await encryptIn(america);
@@ -366,67 +357,6 @@ describe("a primary region that was cut off", () => {
   });
 });
 
-describe("a standby that runs an earlier release", () => {
-  beforeEach(async () => {
-    regions = await ProtectedFleet.open();
-    ({ america, europe } = regions);
-    europe.announceLevel(17);
-    await regions.settle();
-  });
-
-  it("lets a key be created and rotated, but not encrypt", async () => {
-    await america.call("CreateKey", { aliasName: keyId });
-    await america.call("RotateKeyOnDemand", { keyId });
-    await replicateAndActivate();
-
-    await assertRefused(encryptIn(america), "kms_key_not_ready", {
-      keyId: (await america.call("DescribeKey", { keyId })).keyMetadata?.keyId ?? "",
-      alias: "alias/app",
-      obstacle: `It gets its material once ${to} responds, with this release on every node.`,
-    });
-  });
-
-  it("gets the material of the existing keys after its upgrade", async () => {
-    await america.call("CreateKey", { aliasName: keyId });
-    await regions.settle();
-
-    europe.announceLevel(ownFeatureLevel);
-    await replicateAndActivate();
-
-    assert.equal(await decryptIn(america, await encryptIn(europe)), "data");
-  });
-});
-
-describe("a region whose own upgrade is unfinished", () => {
-  it("describes a key at once, and says what it waits for", async () => {
-    ({ america } = await ProtectedFleet.open());
-    america.announceLevel(17);
-    await america.call("CreateKey", { aliasName: keyId });
-
-    const { obstacle } = await america.call("DescribeKeyUse", { keyId });
-
-    assert.match(obstacle ?? "", /once every node of this region runs this release/);
-  });
-});
-
-describe("a region that goes back to an earlier release", () => {
-  beforeEach(open);
-
-  it("stops the first use of a key, which would end its replication", async () => {
-    europe.announceLevel(17);
-    await regions.settle();
-
-    await assertRefused(encryptIn(america), "region_lacks_feature");
-  });
-
-  it("is refused as a follower once a key is used", async () => {
-    await encryptIn(america);
-    europe.announceLevel(17);
-
-    assert.equal(await outcomeOf(america.push(to)), "region_lacks_feature");
-  });
-});
-
 describe("the readiness of a standby that does not respond", () => {
   beforeEach(open);
 
@@ -443,5 +373,24 @@ describe("the readiness of a standby that does not respond", () => {
     assert.deepEqual(findings.find(({ kind }) => kind === "application_key_unusable")?.examples, [
       "alias/late: its active version is newer than the last contact",
     ]);
+  });
+});
+
+describe("a key that was stored before keys had material for applications", () => {
+  beforeEach(open);
+
+  it("gets its material, in every region", async () => {
+    const { keyMetadata } = await america.call("CreateKey", { aliasName: "alias/old" });
+    const writes = [
+      { table: recordTables.applicationKey.name, id: keyMetadata?.keyId ?? "", content: undefined },
+    ];
+    await america.group.propose({ kind: "change_records", expected: [], writes });
+    const request = { keyId: "alias/old", plaintext: Buffer.from("data") };
+    await assertRefused(america.call("Encrypt", request), "kms_key_not_ready");
+
+    await replicateAndActivate();
+
+    await america.call("Encrypt", request);
+    await europe.call("Encrypt", request);
   });
 });

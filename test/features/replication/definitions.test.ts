@@ -29,77 +29,22 @@ async function examples({ america }: ProtectedFleet, kind: string): Promise<read
 }
 
 describe("the definition of an environment", () => {
-  it("stays out of an older region, and stops a move there until the upgrade", async () => {
-    const regions = await ProtectedFleet.open();
-    const { america, europe } = regions;
-    europe.announceLevel(15);
+  it("is fetched by a failover", async () => {
+    const fleet = await FleetInProcess.open(from, to, "ap-south-1");
+    const [america, europe] = [fleet.region(from), fleet.region(to)];
+    for (const region of [to, "ap-south-1"]) {
+      await america.call("ProtectRegion", { to: region });
+      await fleet.region(region).call("FollowIdentities", { region: from });
+      await fleet.settle();
+    }
     await define(america);
-    await regions.protect();
-    assert.equal(europe.group.view.secret(secretId), undefined);
-    assert.ok((await examples(regions, "release_too_old")).includes("environment dev/"));
-    assert.equal(await outcomeOf(america.call("SwitchOver", { to })), "region_too_old");
-    assert.equal((await america.call("SwitchOver", { to, prefix: "keys/" })).secrets, 2);
-
-    europe.announceLevel(16);
-    await regions.compare();
-    await america.call("SwitchOver", { to });
-    await regions.settle();
-    assert.equal((await america.call("SwitchOver", { to })).complete, true);
+    await fleet.settle([america, fleet.region("ap-south-1")]);
+    fleet.network = (sent, deliver) =>
+      sent.to === from ? Promise.reject(new RegionUnreachable("lost")) : deliver(sent.body);
+    await europe.call("FailOver", { from });
+    assert.ok(europe.group.view.secret("shared/A"));
     assert.equal(await read(europe), '{"A":"1"}');
   });
-
-  it("stays out of a region at level 16 if its folder starts with a slash", async () => {
-    const regions = await ProtectedFleet.open();
-    const { america, europe } = regions;
-    europe.announceLevel(16);
-    await america.call("CreateSecret", { name: `/${secretId}`, tags, ...valued("{}") });
-    await regions.protect();
-    assert.equal(europe.group.view.secret(`/${secretId}`), undefined);
-    assert.ok((await examples(regions, "release_too_old")).includes("environment /dev/"));
-    assert.equal(await outcomeOf(america.call("SwitchOver", { to })), "region_too_old");
-  });
-
-  it("is reported as too new for level 16 if it includes a folder with a leading slash", async () => {
-    const regions = await ProtectedFleet.open();
-    regions.europe.announceLevel(16);
-    const value = valued('{"include":["/shared/"]}');
-    await regions.america.call("CreateSecret", { name: secretId, tags, ...value });
-    await regions.protect();
-    assert.ok((await examples(regions, "release_too_old")).includes("environment dev/"));
-  });
-
-  it("reaches an older region as an ordinary secret once it has lost its tag", async () => {
-    const regions = await ProtectedFleet.open();
-    regions.europe.announceLevel(15);
-    await define(regions.america);
-    await regions.america.call("UntagResource", { secretId, tagKeys: ["holdfast:environment"] });
-    await regions.protect();
-    const replica = regions.europe.group.view.secret(secretId) ?? assert.fail();
-    assert.equal(replica.definition, undefined);
-    const { secretString } = await regions.europe.call("GetSecretValue", { secretId });
-    assert.equal(secretString, '{"include":["shared/"],"uses":["keys/C"]}');
-  });
-
-  for (const level of [15, 16]) {
-    it(`is ${level < 16 ? "not " : ""}fetched by a failover at level ${level}`, async () => {
-      const fleet = await FleetInProcess.open(from, to, "ap-south-1");
-      const [america, europe] = [fleet.region(from), fleet.region(to)];
-      for (const region of [to, "ap-south-1"]) {
-        await america.call("ProtectRegion", { to: region });
-        await fleet.region(region).call("FollowIdentities", { region: from });
-        await fleet.settle();
-      }
-      europe.announceLevel(level);
-      await define(america);
-      await fleet.settle([america, fleet.region("ap-south-1")]);
-      fleet.network = (sent, deliver) =>
-        sent.to === from ? Promise.reject(new RegionUnreachable("lost")) : deliver(sent.body);
-      await europe.call("FailOver", { from });
-      assert.ok(europe.group.view.secret("shared/A"));
-      if (level < 16) assert.equal(europe.group.view.secret(secretId), undefined);
-      else assert.equal(await read(europe), '{"A":"1"}');
-    });
-  }
 
   it("makes readiness name each source without a replica", async () => {
     const regions = await ProtectedFleet.open();

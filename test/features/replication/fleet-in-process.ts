@@ -15,9 +15,8 @@ import {
 } from "../../../src/features/replication/region-wire.ts";
 import type { PushRound } from "../../../src/features/replication/sending/push-documents.ts";
 import {
-  linkHandlers,
   admitRegion,
-  type LinkHandler,
+  serveLinked,
 } from "../../../src/features/replication/receiving/link-handlers.ts";
 import type { DraftOf, ResponseOf } from "../../../src/contract/operations.ts";
 import { holdPlace, holdRecord } from "../../../src/core/storage/new-cluster.ts";
@@ -35,6 +34,8 @@ import type { Outgoing } from "../../../src/features/syncs/requests/send.ts";
 export interface Travelling {
   readonly from: string;
   readonly to: string;
+  /** The cluster that the caller expects. The default is the one that it is linked with. */
+  readonly clusterId?: string | undefined;
   readonly call: LinkCall;
   readonly body: Uint8Array;
 }
@@ -193,20 +194,24 @@ export class FleetInProcess {
   async ask<Call extends LinkCall>(
     from: string,
     to: string,
-    { call, request }: { readonly call: Call; readonly request: LinkRequest<Call> },
+    {
+      call,
+      request,
+      clusterId,
+    }: Pick<Travelling, "clusterId"> & { readonly call: Call; readonly request: LinkRequest<Call> },
   ): Promise<LinkResponse<Call>> {
     const ends = this.regions.filter(({ name }) => name === from || name === to);
     for (const { group } of ends) requireNotOnHold(group.view);
     const body = encodeLinkRequest(call, request);
     this.#checkSecrecy(body);
     const answer = await this.network({ from, to, call, body }, (bytes) =>
-      this.deliver({ from, to, call, body: bytes }),
+      this.deliver({ from, to, clusterId, call, body: bytes }),
     );
     this.#checkSecrecy(answer);
     return decodeLinkResponse(call, answer);
   }
 
-  async deliver({ from, to, call, body }: Travelling): Promise<Uint8Array> {
+  async deliver({ from, to, clusterId, call, body }: Travelling): Promise<Uint8Array> {
     const region = this.region(to);
     const { service } = region;
     if (call === "join") {
@@ -216,10 +221,12 @@ export class FleetInProcess {
     // As their certificates say it.
     const isKnown =
       caller?.clusterId === this.region(from).service.clusterId &&
-      this.region(from).known(to)?.clusterId === service.clusterId;
+      (clusterId ?? this.region(from).known(to)?.clusterId) === service.clusterId;
     if (!isKnown) throw new RegionUnreachable(`${to} and ${from} do not know each other`);
-    const handler = linkHandlers[call] as LinkHandler<typeof call>;
-    return encodeLinkResponse(call, await handler(service, decodeLinkRequest(call, body), caller));
+    return encodeLinkResponse(
+      call,
+      await serveLinked(service, call, decodeLinkRequest(call, body), caller),
+    );
   }
 
   #checkSecrecy(bytes: Uint8Array): void {

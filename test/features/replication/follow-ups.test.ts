@@ -325,26 +325,6 @@ describe("an older copy of a disk that was put back", () => {
   });
 });
 
-describe("readiness", () => {
-  it("names the grants that the other region's release would deny", async () => {
-    await protectedPair();
-    await pair.user("dan", allow("secretsmanager:GetRandomPassword"));
-    for (const prefix of ["app/", "app/a"]) {
-      await pair.america.call("PutGrant", { holder: "user/dan", level: "read", prefix });
-    }
-    await pair.settle();
-    const unserved = async (level: number) => {
-      pair.europe.announceLevel(level);
-      const { findings = [] } = await pair.america.call("CheckReadiness", { to });
-      return findings.find(({ kind }) => kind === "release_too_old")?.examples;
-    };
-
-    assert.equal(await unserved(15), undefined);
-    assert.deepEqual(await unserved(14), ["grant on app/a to user/dan"]);
-    assert.equal((await unserved(13))?.length, 2);
-  });
-});
-
 describe("a takeover that its lender ends with a failover of its own", () => {
   for (const created of [[], ["app/new"]]) {
     it(`asks for a failback only for new secrets, of which it has ${created.length}`, async () => {

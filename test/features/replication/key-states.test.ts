@@ -107,13 +107,6 @@ describe("a key that is disabled in the region that manages it", () => {
     await america.call("DisableKey", { keyId });
     assert.deepEqual(await readable(), []);
   });
-
-  it("is disabled only there while a node of that region is too old", async () => {
-    america.announceLevel(13);
-    await america.call("DisableKey", { keyId });
-
-    assert.deepEqual(await readable(), [to]);
-  });
 });
 
 describe("a key that a follower has disabled", () => {

@@ -69,19 +69,14 @@ describe("a scheduled rotation of a replicated secret", () => {
     assert.equal(await regions.america.value(secretId), "password-1");
   });
 
-  for (const [level, accepted] of [
-    [18, ["name job/URL"]],
-    [17, undefined],
-  ] as const) {
-    it(`${accepted ? "brings its" : "stores no"} acceptances in a standby at level ${level}`, async () => {
-      regions.europe.announceLevel(level);
+  it("brings its acceptances to the standby", async () => {
+    await clientOf(regions.america).acceptObjections({ secretId, keys: ["name job/URL"] });
+    await regions.settle();
 
-      await clientOf(regions.america).acceptObjections({ secretId, keys: ["name job/URL"] });
-      await regions.settle();
-
-      assert.deepEqual(regions.europe.group.view.secret(secretId)?.rotation?.accepted, accepted);
-    });
-  }
+    assert.deepEqual(regions.europe.group.view.secret(secretId)?.rotation?.accepted, [
+      "name job/URL",
+    ]);
+  });
 
   it("waits while the standby is silent, says so, and runs on request", async () => {
     setLink("cut");

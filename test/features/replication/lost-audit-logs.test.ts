@@ -61,15 +61,11 @@ describe("audit logs that a region has lost", () => {
 
   it("are a gap after the upgrade, if it was rebuilt before", async () => {
     await regions.fleet.rebuild(regions.america);
-    const both = [regions.america, regions.europe];
-    for (const region of both) region.announceLevel(16);
     await regions.relink();
-    const stored = both.map(({ group }) =>
-      group.view.record({ table: "region-past", id: regions.america.name }),
-    );
-    assert.deepEqual(stored, [undefined, undefined]);
+    // Release 0.6.0 or earlier stored nothing about a rebuild.
+    const writes = [{ table: "region-past", id: regions.america.name, content: undefined }];
+    await regions.america.group.propose({ kind: "change_records", expected: [], writes });
 
-    regions.america.announceLevel(17);
     await regions.settle();
 
     assert.deepEqual(await gaps(regions.america), ["rebuilt"]);

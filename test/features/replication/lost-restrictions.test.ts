@@ -9,7 +9,6 @@ import type { RegionInProcess } from "./region-in-process.ts";
 import { stateFrom } from "../../support/kept-state.ts";
 import { replicationTables } from "../../../src/features/replication/tables.ts";
 import { deliverAlone } from "../../../src/features/replication/sending/deliver-batch.ts";
-import { purgedTable, decodePurged } from "../../../src/core/machine/history.ts";
 
 const secretId = "app/db";
 const read = "secretsmanager:GetSecretValue";
@@ -280,20 +279,6 @@ describe("the record of a permanent deletion", () => {
     await regions.settle();
 
     assert.deepEqual(await purged(regions.europe), [secretId]);
-  });
-
-  it("is stored as 0.3.0 stores it until every node of the region is upgraded", async () => {
-    await regions.settle();
-    regions.europe.announceLevel(14);
-    await purge(regions.america);
-    await regions.settle();
-
-    const range = { table: purgedTable, prefix: "", after: undefined, limit: 10 };
-    const stored = await regions.europe.group.view.records(range);
-    assert.deepEqual(
-      stored.map((each) => decodePurged(each).regions),
-      [undefined],
-    );
   });
 
   it("returns to a rebuilt region, without those of the survivor's own secrets", async () => {

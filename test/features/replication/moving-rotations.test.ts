@@ -1,9 +1,5 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import {
-  decodeLinkRequest,
-  encodeLinkRequest,
-} from "../../../src/features/replication/region-wire.ts";
 import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
 import { principalIn } from "../../../src/core/services/principal-codec.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
@@ -117,14 +113,8 @@ describe("a registered rotation function, where regions share identities", () =>
       { table: rotationFunction.name, id: "mine", content: undefined },
     ];
     await europe.group.propose({ kind: "change_records", expected: [], writes });
-    fleet.network = ({ call, body }, deliver) =>
-      call === "offer"
-        ? deliver(encodeLinkRequest(call, { ...decodeLinkRequest(call, body), identityFormat: 0 }))
-        : deliver(body);
-    await fleet.settle();
     assert.deepEqual(hosts(), ["us.example", undefined]);
 
-    fleet.network = (sent, deliver) => deliver(sent.body);
     await fleet.settle();
 
     assert.deepEqual(hosts(), ["us.example", "us.example"]);

@@ -154,12 +154,6 @@ describe("an inactive region", () => {
     await assertRefused(create(europe, "app/old"), "region_inactive");
   });
 
-  it("is no standby while it runs an earlier release", async () => {
-    const regions = await pair({});
-    regions.europe.announceLevel(15);
-    await assertRefused(regions.protect({ standby: true }), "upgrade_under_way");
-  });
-
   it("creates its own secrets under an ordinary rule", async () => {
     assert.equal(await outcomeOf(create((await pair({})).europe, "app/new")), "ok");
   });

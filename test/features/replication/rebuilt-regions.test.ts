@@ -1,11 +1,7 @@
 // A region that knows less, because it was rebuilt, restored or upgraded, erases nothing.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import {
-  decodeLinkRequest,
-  encodeLinkRequest,
-  RegionUnreachable,
-} from "../../../src/features/replication/region-wire.ts";
+import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { applyBootstrap } from "../../../src/core/services/access/bootstrap.ts";
 import { changeRecords, type PlannedRecords } from "../../../src/core/services/change-records.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
@@ -381,18 +377,7 @@ describe("a region that is upgraded from 0.1.0 while it manages identities", () 
     await regions.settle();
     await america.call("SwitchOver", { to });
     await regions.settle();
-    // What 0.1.0 sends, and what it does not store.
-    const calm = fleet.network;
-    fleet.network = (sent, deliver) =>
-      sent.from === to && sent.call === "offer"
-        ? deliver(
-            encodeLinkRequest("offer", {
-              ...decodeLinkRequest("offer", sent.body),
-              identityFormat: 0,
-            }),
-          )
-        : deliver(sent.body);
-    await europe.push(from);
+    // What the two regions have stored after eu-west-1 has run 0.1.0.
     const { identityHome, managingService, takeover } = recordTables;
     const changeHome = (records: PlannedRecords, change: object): void => {
       const home = records.get(identityHome, "own");
@@ -407,10 +392,16 @@ describe("a region that is upgraded from 0.1.0 while it manages identities", () 
     await changeRecords((await america.pushParts()).call, (records) => {
       const heardFrom = europe.service.clusterId;
       changeHome(records, { heardFrom });
+      const known = america.known(to) ?? assert.fail();
+      records.put(recordTables.region, to, {
+        ...known,
+        lacksTables: true,
+        featureLevel: undefined,
+      });
     });
 
-    fleet.network = calm;
     await regions.settle();
+    assert.equal(america.known(to)?.lacksTables, false);
     await regions.failBack();
     for (const region of fleet.regions) {
       const { services = [] } = await region.call("ListManagingServices", {});

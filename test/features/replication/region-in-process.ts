@@ -10,6 +10,7 @@ import { votersOnly, type Configuration } from "../../../src/core/raft/configura
 import { listenerHandlers } from "../../../src/features/replication/receiving/announce-listener.ts";
 import { identityHandlers } from "../../../src/features/replication/operations/identity-handlers.ts";
 import type { LinkRequest, RegionWire } from "../../../src/features/replication/region-wire.ts";
+import { withLevelCheck } from "../../../src/features/replication/region-levels.ts";
 import { ruleHandlers } from "../../../src/features/replication/operations/rule-handlers.ts";
 import { ReplicationRules } from "../../../src/features/replication/rules/replication-rules.ts";
 import { ownLinkKeys } from "../../../src/features/replication/sending/own-link-keys.ts";
@@ -153,7 +154,10 @@ export class RegionInProcess {
       caller: (options: { readonly deadlineMs: number }) =>
         nodeCaller(this.parts, nodeId(`${name}-n1`), options),
     };
-    this.#wire = { ask: (to, call, request) => fleet.ask(name, to.region, { call, request }) };
+    this.#wire = withLevelCheck({
+      ask: ({ region, clusterId: expected }, call, request) =>
+        fleet.ask(name, region, { call, request, clusterId: expected }),
+    });
     const later = () => () => undefined;
     const onFatal = (error: unknown): void => {
       throw error;
@@ -196,8 +200,6 @@ export class RegionInProcess {
       isPrimaryIn: (region, secret) =>
         new RemotePrimaries(this.#wire).isPrimaryIn(this.group.view, region, secret),
       askAboutKeys: askAboutKeys(parts, this.#wire),
-      // A test of mixed releases installs the real check.
-      requireSupport: () => Promise.resolve(),
     };
     extend(parts.extensions, { otherRegions });
     const requireLogin: RotationScheduler["logins"]["requireLogin"] = async (...asked) =>

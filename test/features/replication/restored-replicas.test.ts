@@ -7,7 +7,6 @@ import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts"
 import { identityHome } from "../../../src/features/replication/identity-source.ts";
 import {
   decodeLinkRequest,
-  decodeLinkResponse,
   encodeLinkRequest,
   encodeLinkResponse,
   RegionUnreachable,
@@ -71,21 +70,6 @@ describe("a restored replica of a secret that has since become standalone", () =
     await fleet.settle();
     assert.deepEqual(await stranded(), []);
     assert.equal(await europe.value(secretId), "second");
-  });
-
-  it("is told from a lagging replica in a region of an earlier release", async () => {
-    await write(america, 2, "second");
-    fleet.network = async ({ call, body }, deliver) => {
-      const answer = await deliver(body);
-      if (call !== "compare") return answer;
-      const response = decodeLinkResponse(call, answer);
-      const [listed] = (response.buckets ?? []).flatMap(({ secrets }) => secrets ?? []);
-      assert.ok(listed?.familyDigest);
-      listed.familyDigest = "";
-      return encodeLinkResponse(call, response);
-    };
-
-    assert.deepEqual(await stranded(), []);
   });
 
   it("is told from a replica that fails for its key", async () => {

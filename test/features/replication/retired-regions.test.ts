@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
-import { since } from "../../../src/contract/feature-levels.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { findLastingRegion, regionOfKeyIn } from "../../../src/core/services/regions/stand-in.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
@@ -263,33 +262,6 @@ describe("a primary region that is lost permanently", () => {
     await europe.call("FailOver", { from });
 
     await assertRefused(makeStandby(europe, await fleet.add(third)), "standby_impossible");
-  });
-
-  it("is retired only once every node of each region is upgraded", async () => {
-    await lose(from, europe);
-    const asia = await fleet.add(third);
-
-    asia.announceLevel(since.retiredRegions - 1);
-    await assertRefused(makeStandby(europe, asia), "region_lacks_feature");
-    asia.announceLevel(since.retiredRegions);
-    europe.announceLevel(since.retiredRegions - 1);
-    await assertRefused(makeStandby(europe, asia), "upgrade_under_way");
-
-    assert.notEqual(europe.known(from), undefined);
-  });
-
-  it("keeps its identities and secrets from a region with an older release", async () => {
-    await replace();
-    const older = await fleet.add(fourth);
-    older.announceLevel(since.retiredRegions - 1);
-    await fleet.introduce(europe, older);
-
-    await assertRefused(europe.call("ShareIdentities", { region: fourth }), "region_lacks_feature");
-    const addReplicaRegions = [{ region: fourth }];
-    await europe.call("ReplicateSecretToRegions", { secretId: "db", addReplicaRegions });
-    await settle();
-
-    assert.equal(older.group.view.secret("db"), undefined);
   });
 
   it("lends its name to no new region, until the operator has freed that name", async () => {

@@ -280,15 +280,4 @@ describe("sessions that are ended after a restore or a failover", () => {
     assert.equal(token?.active, true);
     assert.ok((token.deactivations ?? 0) > 0);
   });
-
-  it("leave no mark on a token while a node is too old to honour it", async () => {
-    await america.call("UpdateToken", { ...inactive, tokenId: ids.tokenId });
-    europe.announceLevel(13);
-    await europe.call("FailOver", { from: here });
-
-    await europe.push(here);
-
-    const token = readRecord(europe.parts.group.view, recordTables.accessToken, ids.tokenId);
-    assert.deepEqual([token?.active, token?.deactivations], [false, undefined]);
-  });
 });

@@ -4,6 +4,11 @@ import { beforeEach, describe, it } from "mocha";
 import { withHistory } from "../../../src/features/replication/shared-history.ts";
 import { versionToken } from "./fleet-in-process.ts";
 import { allow, from, ProtectedFleet, to } from "./protected-fleet.ts";
+import { ownFeatureLevel } from "../../../src/core/machine/feature-level.ts";
+import {
+  decodeLinkResponse,
+  encodeLinkResponse,
+} from "../../../src/features/replication/region-wire.ts";
 import { RegionInProcess } from "./region-in-process.ts";
 
 let regions: ProtectedFleet;
@@ -158,15 +163,34 @@ describe("a replicated secret's history", () => {
     assert.deepEqual((await america.call("ListPurgedSecrets", {})).purgedSecrets, []);
   });
 
-  it("says what it does not know of changes that an older release merged", async () => {
+  /** Makes documents arrive without their history, as those did that 0.2.0 or earlier stored. */
+  async function withoutHistory(replicate: () => Promise<unknown>): Promise<void> {
+    const calm = regions.fleet.network;
+    regions.fleet.network = async ({ call, body }, deliver) => {
+      const bytes = await deliver(body);
+      if (call !== "offer") return bytes;
+      const response = decodeLinkResponse(call, bytes);
+      const wanted = (response.wanted ?? []).map(({ versionIds }) => ({ versionIds }));
+      return encodeLinkResponse(call, { ...response, wanted, featureLevel: ownFeatureLevel });
+    };
+    await replicate();
+    regions.fleet.network = calm;
+  }
+
+  /** Leaves the replica with the history that a region on 0.2.0 stored. */
+  async function settleWithoutHistory(): Promise<void> {
     europe.announceLevel(13);
-    await regions.settle();
+    await withoutHistory(() => regions.settle());
+    europe.announceLevel(ownFeatureLevel);
+  }
+
+  it("says what it does not know of changes that an older release merged", async () => {
+    await settleWithoutHistory();
     const before = await put(america, 2);
-    await regions.settle();
+    await settleWithoutHistory();
     const merged = await put(america, 3);
     await put(america, 4);
-    await regions.settle();
-    europe.announceLevel(14);
+    await settleWithoutHistory();
 
     assert.match(String(await currentAt(europe, merged)), /without its history/);
     assert.equal(await currentAt(europe, before + 500), 2);
@@ -177,11 +201,9 @@ describe("a replicated secret's history", () => {
   });
 
   it("stays in its first region when one that was a replica before the upgrade takes over", async () => {
-    europe.announceLevel(13);
     const early = await put(america, 2);
     await put(america, 3);
-    await regions.settle();
-    europe.announceLevel(14);
+    await settleWithoutHistory();
     const { entries: own } = await historyIn(america);
     await put(america, 4);
     await failOver();
@@ -194,21 +216,15 @@ describe("a replicated secret's history", () => {
 
   it("is dated by the primary region if a document comes without it", async () => {
     await regions.settle();
-    // A primary region on 0.2.0 ignores the request for the history.
-    const withoutHistory = async (): Promise<void> => {
-      europe.announceLevel(13);
-      regions.fleet.network = async (sent, deliver) => {
-        if (sent.call === "deliver") europe.announceLevel(14);
-        return deliver(sent.body);
-      };
+    const pushLater = async (): Promise<void> => {
       regions.fleet.clock.advance(60_000);
-      await america.push(to);
+      await withoutHistory(() => america.push(to));
     };
     const single = await put(america, 2);
-    await withoutHistory();
+    await pushLater();
     const merged = await put(america, 3);
     const last = await put(america, 4);
-    await withoutHistory();
+    await pushLater();
 
     assert.deepEqual([await currentAt(europe, single - 1), await currentAt(europe, last)], [1, 4]);
     assert.match(String(await currentAt(europe, merged)), /without its history/);

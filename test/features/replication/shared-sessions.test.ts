@@ -89,13 +89,6 @@ describe("a role session", () => {
     }
     assert.deepEqual(acceptedIn(earlier), [here]);
   });
-
-  it("stays in its region while a node there is too old to verify a shared one", async () => {
-    await share(europe);
-    america.announceLevel(13);
-
-    assert.deepEqual(acceptedIn(await podSession(america)), [here]);
-  });
 });
 
 describe("a role session of regions that share identities", () => {

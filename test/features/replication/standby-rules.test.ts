@@ -153,18 +153,6 @@ describe("a takeover", () => {
     await regions.settle();
     assert.deepEqual(await deletions(), []);
   });
-
-  it("stores no author with an orphan below feature level 16", async () => {
-    america.announceLevel(15);
-    await america.call("PutSecretValue", { secretId: "db", ...valued("lost") });
-    await europe.call("FailOver", {});
-    await regions.settle();
-    const { orphans = [] } = await america.call("ListOrphans", {});
-    assert.deepEqual(
-      orphans.map(({ writtenBy }) => Boolean(writtenBy)),
-      [false, false],
-    );
-  });
 });
 
 describe("a secret that meets a namesake", () => {

@@ -120,18 +120,6 @@ describe("a standby's peering token", () => {
     }
   });
 
-  it("needs feature level 16 in both regions", async () => {
-    const { america, europe } = regions;
-    const { ticket } = await america.call("InviteRegion", { standby });
-    europe.announceLevel(15);
-    await assertRefused(europe.call("InviteRegion", { standby }), "upgrade_under_way");
-    await assertRefused(europe.call("ProtectRegion", { to: from, standby }), "upgrade_under_way");
-    await assertRefused(europe.call("JoinRegion", { ticket, standby }), "upgrade_under_way");
-    europe.announceLevel(16);
-    claim({ standby: false });
-    await assertRefused(europe.call("JoinRegion", { ticket, standby }), "upgrade_under_way");
-  });
-
   it("cannot be replaced by an ordinary token", async () => {
     const { america, europe, fleet } = regions;
     const { ticket } = await america.call(

@@ -330,9 +330,7 @@ describe("the operations on regions", () => {
 describe("regions that get to know each other", () => {
   it("need a ticket that is known, and use it once", async () => {
     const { ticket = "" } = await america.call("InviteRegion", { lifetimeSeconds: 60 });
-    const other = await FleetInProcess.open("ap-south-1");
-    const guest = other.region("ap-south-1");
-    other.network = (sent) => fleet.deliver(sent);
+    const guest = await fleet.add("ap-south-1");
 
     fleet.clock.advance(61_000);
     await assertRefused(guest.call("JoinRegion", { ticket }), "region_ticket_refused", {

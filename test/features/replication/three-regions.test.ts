@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
-import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { regionFindings, surveyFrom } from "../../../src/contract/health/status-checks.ts";
 import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
 import { outcomeOf } from "./protected-fleet.ts";
@@ -259,18 +258,6 @@ describe("three regions", () => {
         [[eu, "It is away."]],
       );
       assert.ok(await at(eu).orphanWith(secretId, "new"));
-    });
-
-    it("says so of a region on an earlier release", async () => {
-      const { network } = fleet;
-      fleet.network = (sent, deliver) =>
-        sent.call === "survey"
-          ? Promise.reject(refuseCall("unknown_operation", {}))
-          : network(sent, deliver);
-
-      const { consulted = [] } = await at(ap).call("FailOver", { from: us, dryRun: true });
-
-      assert.equal(consulted[0]?.problem, "It runs an earlier release.");
     });
 
     it("leaves a secret alone that the other region has already taken over and changed", async () => {

@@ -1,13 +1,9 @@
 // A trust replicates with the identities, and whatever stops it survives a disaster.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { since } from "../../../src/contract/feature-levels.ts";
 import { undoneChanges } from "../../../src/core/services/regions/access-changes.ts";
-import { regionCheck } from "../../../src/features/replication/region-support.ts";
-import type { RegionWire } from "../../../src/features/replication/region-wire.ts";
-import { assertRefused } from "../../core/services/service-node.ts";
 import { describePlatform, JobEntrance, reportUses } from "../grants/platform.ts";
-import { from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
+import { from, outcomeOf, ProtectedFleet } from "./protected-fleet.ts";
 import type { RegionInProcess } from "./region-in-process.ts";
 import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
@@ -129,39 +125,5 @@ describe("a trust in a standby", () => {
       "holdfast access provider put ci --for-owners",
       "holdfast token create deploy -e shop/prod/ --level read --provider ci --subject shop",
     ]);
-  });
-
-  it("cannot be set up while the standby runs an earlier release", async () => {
-    const { america, europe, fleet } = regions;
-    const wire: RegionWire = {
-      ask: ({ region }, call, request) => fleet.ask(from, region, { call, request }),
-    };
-    const requireSupport = regionCheck(wire, () => since.trusts - 1);
-    Object.assign(america.parts.extensions.otherRegions ?? assert.fail(), { requireSupport });
-    europe.announceLevel(since.trusts - 1);
-
-    await assertRefused(trust(), "region_lacks_feature");
-  });
-});
-
-describe("a region of an earlier release", () => {
-  const share = () => regions.america.call("ShareIdentities", { region: to });
-
-  beforeEach(async () => {
-    regions = await ProtectedFleet.open("separate");
-    regions.europe.announceLevel(since.trusts - 1);
-  });
-
-  it("cannot join while a provider is open", async () => {
-    await regions.america.call("PutIdentityProvider", { ...ci, forOwners: true });
-    await assertRefused(share(), "region_lacks_feature");
-  });
-
-  it("cannot join until the last trust is revoked", async () => {
-    await trust();
-    await regions.america.call("PutIdentityProvider", { provider, forOwners: false });
-    await assertRefused(share(), "region_lacks_feature");
-    await regions.america.call("RevokeServiceToken", deploy);
-    await share();
   });
 });

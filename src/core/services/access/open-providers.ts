@@ -2,9 +2,6 @@
 // provider's workloads (../authorization/trusts.ts).
 import { invalid } from "../../../contract/errors/invalid.ts";
 import type { IdentityProvider } from "../../../generated/record-types.ts";
-import type { QueryView } from "../../machine/state-view.ts";
-import { recordTables } from "../../storage/codecs/record-tables.ts";
-import { contentsOf } from "../all-records.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
 import { isDefaultBinding } from "./sign-on-clients.ts";
 
@@ -25,13 +22,4 @@ export function chooseOpening(
     throw invalid("forOwners", "not be set for a provider that is used for single sign-on");
   }
   return true;
-}
-
-/** A region of an earlier release would drop both an open provider's flag and every trust. */
-export async function areTrustsInUse(view: Pick<QueryView, "records">): Promise<boolean> {
-  for await (const [{ forOwners }] of contentsOf(view, recordTables.identityProvider)) {
-    if (forOwners === true) return true;
-  }
-  const range = { table: recordTables.trust.name, prefix: "", after: undefined, limit: 1 };
-  return (await view.records(range)).length > 0;
 }

@@ -22,14 +22,13 @@ import {
 import { distrustStolen } from "../regions/distrust.ts";
 import { narrowingsIn } from "./narrowings.ts";
 import { personRevocation } from "../authorization/known-principals.ts";
-import { since } from "../../../contract/feature-levels.ts";
 import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 
 const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
 const { accessRequest, revocation: table } = recordTables;
 
 type RevokingView = Pick<StateView, "record">;
-type Enforcement = (records: PlannedRecords, revocation: Revocation, level: number) => void;
+type Enforcement = (records: PlannedRecords, revocation: Revocation) => void;
 
 /** How each kind of revocation is applied. None of them ever grants access. */
 const kinds = {
@@ -46,11 +45,11 @@ const kinds = {
   "key-ends": earlierEnd(accessKey),
   "token-deleted": deletion(accessToken),
   "token-ends": earlierEnd(accessToken),
-  "token-disabled": (records, revocation, level) => {
-    deactivation(accessToken)(records, revocation, level);
+  "token-disabled": (records, revocation) => {
+    deactivation(accessToken)(records, revocation);
     // The token's console sessions stay revoked, even if the token has been reactivated.
     const found = records.get(accessToken, revocation.subject);
-    if (found === undefined || level < since.accountability) return;
+    if (found === undefined) return;
     const deactivations = nextMark(found.deactivations, revocation.at);
     records.put(accessToken, revocation.subject, { ...found, deactivations });
   },
@@ -82,8 +81,8 @@ const kinds = {
   },
   // `holder` is the cluster whose keys were stolen.
   "region-stolen": distrustStolen,
-  [disabledKeyKind]: (records, { subject }, level) => {
-    if (level >= since.sharedSessions) mergeKeyRevocation(records, subject);
+  [disabledKeyKind]: (records, { subject }) => {
+    mergeKeyRevocation(records, subject);
   },
 } satisfies Readonly<Record<string, Enforcement>>;
 
@@ -152,20 +151,13 @@ export function setPersonState(
   return isInForce(count) !== isInForce(before);
 }
 
-/**
- * Applies another region's revocation, unless the local count is already at least as high. `level`
- * is this region's feature level.
- */
-export function mergeRevocation(
-  records: PlannedRecords,
-  revocation: Revocation,
-  level: number,
-): void {
+/** Applies another region's revocation, unless the local count is already at least as high. */
+export function mergeRevocation(records: PlannedRecords, revocation: Revocation): void {
   if (revocation.count <= revocationCount(records, revocation)) return;
   records.put(table, revocationId(revocation), revocation);
   // A newer release may have more kinds, and narrowings.ts applies its own.
   if (!Object.hasOwn(kinds, revocation.kind)) return;
-  kinds[revocation.kind as Change["kind"]](records, revocation, level);
+  kinds[revocation.kind as Change["kind"]](records, revocation);
 }
 
 interface Written {

@@ -16,7 +16,6 @@ import type {
   SyncDestination,
   TrustedWorkload,
 } from "../../../generated/record-types.ts";
-import { supports } from "../../machine/feature-level.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import {
   recordsIn,
@@ -336,7 +335,7 @@ function noteChange(
   { group: { view }, identity, clock }: ProposingCall["deps"],
 ): void {
   const home = recordsIn(view).get(recordTables.identityHome, identityHomeId);
-  if (home?.region !== identity.region || !supports(view, "followUps")) return;
+  if (home?.region !== identity.region) return;
   const at = clock.now();
   const commands = records.writes
     .flatMap(({ table: name, id }) => commandsIn.get(name)?.(id, records, recordsIn(view)) ?? [])
@@ -373,8 +372,7 @@ interface Replacement {
   readonly region: string;
   /** What this region's records included, and what those include that have replaced them. */
   readonly known: readonly IncludedChanges[];
-  /** Undefined if the sender runs an earlier release. */
-  readonly included: readonly IncludedChanges[] | undefined;
+  readonly included: readonly IncludedChanges[];
   readonly replaced: readonly string[];
 }
 
@@ -383,13 +381,12 @@ export async function noteUndone(
   { view, records }: { readonly view: QueryView; readonly records: PlannedRecords },
   { region, known, included, replaced }: Replacement,
 ): Promise<void> {
-  if (!supports(view, "followUps")) return;
-  const includedOf = (name: string) => included?.find((each) => each.region === name);
+  const includedOf = (name: string) => included.find((each) => each.region === name);
   const own = await oldestChanges(view, 4 * maxKept);
   for (const { id, revision, content } of own) {
     records.remove(table, id);
     const { at, commands, restoredAt } = table.decode(content);
-    if (included === undefined || !isLater({ restoredAt, revision }, includedOf(region))) continue;
+    if (!isLater({ restoredAt, revision }, includedOf(region))) continue;
     putFollowUp(records, `undone:${id}`, {
       message: `A change of identities of ${new Date(at).toISOString()} was undone.`,
       remedy: commands.join(" && "),
@@ -399,8 +396,7 @@ export async function noteUndone(
   const others = known.filter(
     (each) => each.region !== region && isLater(each, includedOf(each.region)),
   );
-  const isUnnamed = included === undefined ? own.length > 0 : others.length > 0;
-  if (!isUnnamed || replaced.length === 0) return;
+  if (others.length === 0 || replaced.length === 0) return;
   putFollowUp(records, "replaced", {
     message: "Identities that were newer here may have been replaced by another region's.",
     remedy: `Review the records that ${quotedCommand("region identities show")} lists as replaced.`,

@@ -282,7 +282,6 @@ const exceptions: Partial<Record<RefusalCode, string>> = {
   duplicate_tag_key: "TagException",
   too_many_tags: "TagException",
   identities_elsewhere: "UnsupportedOperationException",
-  region_lacks_feature: "UnsupportedOperationException",
 };
 
 const exceptionsOfStates: Readonly<Record<string, string>> = {

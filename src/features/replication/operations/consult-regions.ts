@@ -4,7 +4,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { arnSuffix } from "../../../base/arn.ts";
 import { hasSameBytes } from "../../../base/bytes.ts";
-import { RefusedError } from "../../../contract/errors/errors.ts";
 import type { ConsultedRegion } from "../../../generated/public-contract.ts";
 import type { IdentityHome, KnownRegion } from "../../../generated/record-types.ts";
 import { compareMarks, homeRegionOf } from "../../../core/secrets/placement.ts";
@@ -156,8 +155,7 @@ export class Consultation {
       return await work();
     } catch (error) {
       if (!isLinkError(error)) throw error;
-      const isOlder = error instanceof RefusedError && error.refusal.code === "unknown_operation";
-      report.problem = isOlder ? "It runs an earlier release." : (error as Error).message;
+      report.problem = (error as Error).message;
       return undefined;
     }
   }

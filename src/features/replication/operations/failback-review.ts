@@ -1,7 +1,6 @@
 // Collects what one FailBack call finds while it scans the secrets: which new secrets to move too,
 // and which secrets have not been returned or will not work in their original region.
 import { arnIn, regionOf } from "../../../base/arn.ts";
-import { RefusedError } from "../../../contract/errors/errors.ts";
 import { nameVisibleKey } from "../../../core/services/keys/name-visible-key.ts";
 import type { IdentityHome, Takeover } from "../../../generated/record-types.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
@@ -267,13 +266,8 @@ export class FailbackReview {
     const request = { functions: [...functions], keys: usable, wantsHealth: true, wantsBorrowers };
     const status = await reached(() =>
       fetchTargetStatus(wire, requireKnown(this.#call, region), request),
-    ).catch((error: unknown) => {
-      // Release 0.1.0 does not have the `readiness` call.
-      if (!(error instanceof RefusedError) || error.refusal.code !== "unknown_operation") {
-        throw error;
-      }
-    });
-    const { missingFunctions = [], unusableKeys = [], borrowers = [], health } = status ?? {};
+    );
+    const { missingFunctions, unusableKeys, borrowers, health } = status;
     return [
       ...borrowers
         .filter((each) => each !== deps.identity.region)

@@ -23,7 +23,7 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
   return async (call, request) => {
     const options = optionsOf(call, request);
     await requireSelection(call, options);
-    const isFollower = probing(call, wire, options);
+    const isFollower = probing(call, wire);
     const review = await FailbackReview.begin(call, request);
     const isFull = movesAll({ ...options, mode: "carry_out" });
     const lenders = isFull ? review.regions : [];

@@ -18,7 +18,6 @@ import { isRebuilt } from "../peer-gaps.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
 import type { ConsultedRegion } from "../../../generated/public-contract.ts";
-import { supports } from "../../../core/machine/feature-level.ts";
 import { putFollowUp, requestLoginChecks } from "../../../core/services/follow-ups.ts";
 import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
 import { Consultation, type ConsultDeps } from "./consult-regions.ts";
@@ -157,7 +156,6 @@ function lossesOf(
 /** The lost region may have changed a password last, and may never return with what it lacks. */
 async function leaveFollowUps(call: OperationCall, from: string): Promise<void> {
   const { group, clock, identity } = call.deps;
-  if (!supports(group.view, "followUps")) return;
   const { names, torn } = lastContact(group.view, from, undefined);
   await changeRecords(call, (records) => {
     requestLoginChecks(records, clock.now() + rotationPauseMs);

@@ -1,7 +1,6 @@
 // ForgetRegion ends the trust in a region. What its return would need is dropped too, unless
 // applications still depend on this region standing in for it, or it is to return with new keys.
 import { refuseCall } from "../../../contract/errors/errors.ts";
-import { requireSupport, supports } from "../../../core/machine/feature-level.ts";
 import { grown, isReplica, withoutOrigin } from "../../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { changeShared } from "../../../core/services/access/change-access.ts";
@@ -55,8 +54,7 @@ export const forgetRegion: Handler<"ForgetRegion"> = async (
   if (retired !== undefined) requireDecidesHere(access.known.records, identity.region);
   const disabled = stolen ? await disown(call, region, { dryRun }) : [];
   const isLinked = readRecord(group.view, regions, region) !== undefined;
-  const standsIn =
-    isLinked && supports(group.view, "followUps") && access.known.standsInFor().includes(region);
+  const standsIn = isLinked && access.known.standsInFor().includes(region);
   const isKept = standsIn || stolen;
   const secrets = await dropReplicas(call, region, { dryRun: dryRun || isKept });
   if (secrets === 0 && retired === undefined) requireEverLinked(call, region);
@@ -130,7 +128,6 @@ async function disown(
   { dryRun }: { readonly dryRun: boolean },
 ): Promise<readonly string[]> {
   const { group, identity } = call.deps;
-  requireSupport(group.view, "followUps");
   const { clusterId } = requireKnown(call, region);
   const isShared = identityHome(group.view)?.regions.includes(region) === true;
   const tokens = (isShared ? await allOf(group.view, accessToken) : [])

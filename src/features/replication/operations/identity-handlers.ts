@@ -25,7 +25,6 @@ import {
 import { isLinkError, probe, type RegionWire } from "../region-wire.ts";
 import { putGaps, requireNotRebuilt } from "../peer-gaps.ts";
 import { recordTables, identityHomeId } from "../../../core/storage/codecs/record-tables.ts";
-import { findLackingFeature, requireRegionSupport } from "../region-support.ts";
 
 const { identityHome: table, region: regions } = recordTables;
 
@@ -97,11 +96,7 @@ export function identityHandlers(
   wire: RegionWire,
 ): HandlersFor<"ShareIdentities" | "FollowIdentities"> {
   return {
-    ShareIdentities: async (call, request) => {
-      const newest = await findLackingFeature(call, 0);
-      if (newest !== undefined) await requireRegionSupport(call, wire, request.region, newest);
-      return shareIdentities(call, request);
-    },
+    ShareIdentities: shareIdentities,
     FollowIdentities: async (call, request) => {
       if (request.force !== true) await requireNotFollowedBy(call, wire, request.region);
       return followIdentities(call, request);

@@ -11,9 +11,6 @@ import { requireNotRebuilt } from "../peer-gaps.ts";
 import { probe, reached, type RegionWire } from "../region-wire.ts";
 import { cancelledBy } from "../../proposals/api.ts";
 import { identityHome } from "../identity-source.ts";
-import { failedReplicas } from "../sending/failed-replicas.ts";
-import { isTooNewFor } from "../definition-level.ts";
-import { ownFeatureLevel } from "../../../core/machine/feature-level.ts";
 
 export function optionsOf({ deps }: OperationCall, request: RequestOf<"FailBack">): MoveOptions {
   const { prefix = "", dryRun } = request;
@@ -68,19 +65,6 @@ export function isSentTo({ placement }: SecretRecord, region: string): boolean {
   return task === "copy" || task === "remove";
 }
 
-/** A move would wait for such a secret forever, and leave its applications without it. */
-async function requireStorable(
-  { deps: { group } }: OperationCall,
-  options: MoveOptions,
-  { region, featureLevel }: { readonly region: string; readonly featureLevel: number },
-): Promise<void> {
-  if (featureLevel >= ownFeatureLevel) return;
-  for (const name of await failedReplicas(group.view, region)) {
-    const secret = isInScope(options, name) ? group.view.secret(name, "once") : undefined;
-    if (secret && isTooNewFor(secret, featureLevel)) throw refuseCall("region_too_old", { region });
-  }
-}
-
 /**
  * Returns a function that probes each destination once and resolves with whether it shares
  * identities. Call it before a handover: a secret handed to a dead region has no primary. It throws
@@ -89,14 +73,12 @@ async function requireStorable(
 export function probing(
   call: OperationCall,
   wire: RegionWire,
-  options: MoveOptions,
 ): (region: string) => Promise<boolean> {
   const probes = new Map<string, Promise<boolean>>();
   const probeOnce = async (region: string): Promise<boolean> => {
     const known = requireKnown(call, region);
     requireNotRebuilt(call, region);
-    const { identities, featureLevel } = await reached(() => probe(wire, known));
-    await requireStorable(call, options, { region, featureLevel: featureLevel ?? 0 });
+    const { identities } = await reached(() => probe(wire, known));
     return Boolean(identities);
   };
   return (region) => {

@@ -214,10 +214,8 @@ async function adoptInPrimary(
       },
     }),
   );
-  // An older release ignores the adoption and returns no result for it.
   if (response?.outcome === internal.ItemOutcome.ITEM_OUTCOME_DONE) return;
-  const reason = response?.reason ?? "It runs an earlier release. Adopt it after the failback.";
-  throw refuseCall("orphan_not_adopted", { region, reason });
+  throw refuseCall("orphan_not_adopted", { region, reason: response?.reason ?? "" });
 }
 
 const discardOrphan: Handler<"DiscardOrphan"> = async (call, request) => {

@@ -1,12 +1,11 @@
 // The operations on regions: peering, status and comparison, and the table of all region handlers.
-import { since } from "../../../contract/feature-levels.ts";
 import {
   decodeToken,
   encodeToken,
   standbyMark,
   type PeeringToken,
 } from "../../../contract/peering-token.ts";
-import { requireSupport, featureLevel } from "../../../core/machine/feature-level.ts";
+import { featureLevel } from "../../../core/machine/feature-level.ts";
 import { awaitReadiness, becomeStandby, requireActive } from "../standby-setup.ts";
 import { epochMs, optionalTime } from "../../../base/ids.ts";
 import { describeRefusal, refuseCall } from "../../../contract/errors/errors.ts";
@@ -28,7 +27,7 @@ import { failOver } from "./failover.ts";
 import { switchOver } from "./switchover.ts";
 import { countOrphans, orphanHandlers, type AdoptionDeps } from "./orphan-handlers.ts";
 import { peeringTokenId } from "../receiving/link-handlers.ts";
-import { type LinkResponse, type LinkRequest, reached } from "../region-wire.ts";
+import { type LinkResponse, type LinkRequest, probe, reached } from "../region-wire.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
 import type { LinkState, RegionLinks } from "../sending/region-links.ts";
@@ -114,7 +113,6 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
           identityTrouble(view, known.region, remote),
         hasOrphans: remote?.hasOrphans,
         sharesIdentities: remote?.sharesIdentities,
-        lacksEnvironments: remote && remote.featureLevel < since.environments,
         ...lag,
         ...(history === true && { lagHistory: links.lagHistoryOf(known.region) }),
         behindSeconds: Math.max(0, Math.floor((now - (lag.behindSince ?? now)) / 1_000)),
@@ -160,9 +158,9 @@ function rebuiltTrouble(call: Pick<OperationCall, "deps">, region: string): stri
 function linkTrouble(
   { deps }: Pick<OperationCall, "deps">,
   known: KnownRegion,
-  { trouble, isFailing }: LinkState,
+  { trouble, isFailing, isTooOld }: LinkState,
 ): string | undefined {
-  if (trouble === undefined || !isFailing) return trouble;
+  if (trouble === undefined || !isFailing || isTooOld) return trouble;
   return `${withoutPeriod(trouble)}. ${adviseOnFailure(deps, known)}`;
 }
 
@@ -196,7 +194,6 @@ function replicationTrouble(view: QueryView, region: string, lag: RegionLag): st
 function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
   return async (call, { lifetimeSeconds = defaultLifetimeSeconds, standby = false }) => {
     const { clock, entropy, identity, group } = call.deps;
-    if (standby) requireSupport(group.view, "standby");
     const token =
       (standby ? standbyMark : "") + Buffer.from(entropy.bytes(32)).toString("base64url");
     const expiresAt = epochMs(clock.now() + lifetimeSeconds * 1_000);
@@ -224,13 +221,12 @@ function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<
   return async (call, { ticket: text, standby: isConfirmed, waitSeconds = 0 }) => {
     const ticket = decodeToken(text);
     if (ticket === undefined) throw refuseCall("region_ticket_refused", { reason: "malformed" });
-    const { identity, clock, group } = call.deps;
+    const { identity, group } = call.deps;
     if ((await knownRegions(group.view)).length >= maxKnownRegions) {
       throw refuseCall("region_join_impossible", { reason: "too_many" });
     }
     requireNotRetired(call.deps.access.known.records, ticket.region);
     const standby = ticket.token.startsWith(standbyMark);
-    if (standby) requireSupport(group.view, "standby");
     if (standby && isConfirmed !== true) {
       throw refuseCall("standby_impossible", { reason: "unconfirmed", region: ticket.region });
     }
@@ -249,12 +245,10 @@ function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<
     const plan = (
       records: PlannedRecords,
       response: LinkResponse<"join">,
+      level?: number,
     ): ResponseOf<"JoinRegion"> => {
-      const known = cardFrom(response, identity, clock.now());
+      const known = { ...inviterFrom(call, ticket, response), featureLevel: level };
       const { region, clusterId } = known;
-      if (region !== ticket.region || clusterId !== ticket.clusterId) {
-        throw refuseCall("region_join_impossible", { reason: "not_authentic" });
-      }
       putPast(records, group.view, known);
       putLinked(records, known);
       if (!standby) return { region, clusterId };
@@ -265,7 +259,11 @@ function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<
     // The other region must not commit a set-up that this one then rejects.
     if (standby) plan(new PlannedRecords(group.view), await present({ dryRun: true }));
     const admitted = await present({});
-    const joined = await changeRecords(call, (records) => plan(records, admitted));
+    // A region reports its level only to one that it has admitted.
+    const { featureLevel: level } = await reached(() =>
+      probe(wire, inviterFrom(call, ticket, admitted)),
+    );
+    const joined = await changeRecords(call, (records) => plan(records, admitted, level ?? 0));
     links.poll();
     const { inviter } = admitted;
     if (!standby || !inviter?.length) return joined;
@@ -277,6 +275,17 @@ function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<
     const retired = servedRetiredRegions(call.deps.access.known.records);
     return { ...joined, readiness, retiredRegions: retired.map(({ region }) => region) };
   };
+}
+
+/** Throws `region_join_impossible` unless the card is that of the token's issuer. */
+function inviterFrom(
+  { deps }: OperationCall,
+  ticket: PeeringToken,
+  card: LinkResponse<"join">,
+): KnownRegion {
+  const known = cardFrom(card, deps.identity, deps.clock.now());
+  if (known.region === ticket.region && known.clusterId === ticket.clusterId) return known;
+  throw refuseCall("region_join_impossible", { reason: "not_authentic" });
 }
 
 function compareRegion({ links, wire, service }: RegionHandlerDeps): Handler<"CompareRegion"> {

@@ -2,7 +2,6 @@
 // making this region a stand-in for another.
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { epochMs } from "../../../base/ids.ts";
-import { requireSupport } from "../../../core/machine/feature-level.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import type {
@@ -24,10 +23,8 @@ import {
 } from "../../../core/services/authorization/replication-rules.ts";
 import { isSameFilter, putRule, writeStandIn } from "../stored-rules.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
-import { since } from "../../../contract/feature-levels.ts";
 import { findStoppedEnvironments } from "../rules/stopped-environments.ts";
-import { fetchTargetStatus } from "../rules/target-status.ts";
-import { isLinkError, reached, type RegionWire } from "../region-wire.ts";
+import { isLinkError, type RegionWire } from "../region-wire.ts";
 import { retiredRegions } from "../../../core/services/authorization/retired-regions.ts";
 import { changeRetired } from "../retire-regions.ts";
 import { callRegion } from "../relayed-calls.ts";
@@ -50,10 +47,7 @@ export function ruleHandlers(
   | "SetStandIn"
 > {
   return {
-    ProtectRegion: async (call, request) => {
-      if (request.standby === true) await requireStandbySupport(call, wire, request.to);
-      return protectRegion(call, request);
-    },
+    ProtectRegion: protectRegion,
     UnprotectRegion: unprotectRegion,
     PlanUnprotectRegion: planUnprotectRegion,
     ListProtection: listProtection,
@@ -67,23 +61,12 @@ const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
   const { group, clock } = call.deps;
   const { to } = request;
   const standby = request.standby === true ? { standby: true } : undefined;
-  requireSupport(group.view, standby ? "standby" : "replicationRules");
   requireKnown(call, to);
   const filter = filterOf(request);
   if (!isSharedWith(group.view, to)) await shareIdentities(call, { region: to });
   const rule = { ...filter, ...standby, createdAt: clock.now() };
   return changeRecords(call, (records) => ({ added: putRule(records, to, rule) }));
 };
-
-/** An earlier release would ignore the setting, and go on creating secrets. */
-async function requireStandbySupport(
-  call: OperationCall,
-  wire: RegionWire,
-  to: string,
-): Promise<void> {
-  const { featureLevel } = await reached(() => fetchTargetStatus(wire, requireKnown(call, to), {}));
-  if (featureLevel < since.standby) throw refuseCall("upgrade_under_way", {});
-}
 
 const unprotectRegion: Handler<"UnprotectRegion"> = async (call, request) => {
   const filter = filterOf(request);
@@ -178,7 +161,6 @@ const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
     return {};
   }
   if (enabled) {
-    requireSupport(call.deps.group.view, "replicationRules");
     requireKnown(call, region);
     const { view } = call.deps.group;
     if (!isSharedWith(view, region) && !isRebuilt(view, region)) {

@@ -20,7 +20,7 @@ export function switchOver(wire: RegionWire): Handler<"SwitchOver"> {
   return async (call, { to, ...scope }) => {
     requireKnown(call, to);
     const options = optionsOf(call, scope);
-    const isFollower = probing(call, wire, options);
+    const isFollower = probing(call, wire);
     const handover: Handover = {
       kind: "switchover",
       destination: (secret) =>

@@ -8,7 +8,6 @@ import { outcomes } from "../region-wire.ts";
 import type { ReceivedItem } from "./receive-items.ts";
 import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { tornAfter } from "../torn-batches.ts";
-import { supports } from "../../../core/machine/feature-level.ts";
 import { replicationTables } from "../tables.ts";
 
 const { "region-announcement": table } = replicationTables;
@@ -53,6 +52,6 @@ export function stillAnnounced(
     name: item.name,
     isStored: isDone(item) || item.answer.outcome === outcomes.ITEM_OUTCOME_PARTIAL,
   }));
-  const torn = !supports(view, "recovery") ? [] : tornAfter(known.torn, batches, items);
+  const torn = tornAfter(known.torn, batches, items);
   return [{ table: table.name, id: region, content: table.encode({ ...known, names, torn }) }];
 }

@@ -34,7 +34,7 @@ import { counterOf, present, type Fields } from "../../../core/storage/codecs/in
 import { textOr } from "../../../core/storage/codecs/message-fields.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { hasEndedWithCreator } from "../../../core/services/cluster/join-tokens.ts";
-import { noteRelease, putLinked, isRebuilt } from "../peer-gaps.ts";
+import { forgetLackedTables, putLinked, isRebuilt } from "../peer-gaps.ts";
 import { putPast, rebuiltAt } from "../region-past.ts";
 import { copyDigest, storeCopy } from "../rules-copy.ts";
 import { cursorOf, prepareLeaderCall, takeBatch, type LeaderCall } from "./take-batch.ts";
@@ -43,13 +43,13 @@ import { replicationTables } from "../tables.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { takePurged } from "../purged-records.ts";
 import { featureLevel } from "../../../core/machine/feature-level.ts";
-import { findLackingFeature } from "../region-support.ts";
+import { admitCaller, requireCallerLevel } from "../region-levels.ts";
 import { requireNotRetired } from "../retire-regions.ts";
 import { backlogFor } from "../sending/backlog.ts";
 import { reportKeys } from "../key-reports.ts";
 
 /** Serves one call. `from`: the region that the caller's certificate names. */
-export type LinkHandler<Call extends LinkCall> = (
+type LinkHandler<Call extends LinkCall> = (
   deps: RegionServiceDeps,
   request: LinkRequest<Call>,
   from: KnownRegion,
@@ -57,7 +57,18 @@ export type LinkHandler<Call extends LinkCall> = (
 
 const anyOrphan = { table: recordTables.orphan.name, prefix: "", after: undefined };
 
-export const linkHandlers: {
+/** Serves a call of a linked region, unless that region is too old. */
+export async function serveLinked<Call extends Exclude<LinkCall, "join">>(
+  deps: RegionServiceDeps,
+  call: Call,
+  request: LinkRequest<Call>,
+  from: KnownRegion,
+): Promise<LinkResponse<Call>> {
+  await admitCaller(deps, from, call === "offer" ? request : undefined);
+  return linkHandlers[call](deps, request, from);
+}
+
+const linkHandlers: {
   readonly [Call in Exclude<LinkCall, "join">]: LinkHandler<Call>;
 } = {
   offer: async (deps, offer, from) => {
@@ -71,7 +82,7 @@ export const linkHandlers: {
     const missing = new Set([...names, ...(failed ?? []).slice(0, maxNamedFailures)]);
     if (isAnnouncement && !isRebuilt(view, from.region)) {
       await noteAnnounced(call, from.region, [...missing]);
-      await noteRelease(call, from, offer);
+      await forgetLackedTables(call, from, offer);
     }
     await takePurged(call, from.region, offer);
     const cursor = cursorOf(deps, from.region);
@@ -117,6 +128,7 @@ export const linkHandlers: {
   compare: async (deps, digests, from) => {
     const { view } = await prepareLeaderCall(deps);
     const different = await differentBuckets(view, from.region, digests, deps.signal);
+    // Release 0.9.0 fetches the reads only if it is told that it can.
     return { ...different, tellsReads: true };
   },
 
@@ -173,19 +185,18 @@ function keepsKey({ kmsKeyId = "" }: SecretRecord, offered: Fields<"OfferedSecre
 /** Links a region that presents a peering token. A repeated call with the same keys succeeds. */
 export async function admitRegion(
   deps: RegionServiceDeps,
-  { token, card, standby: canFollow, dryRun, featureLevel: level }: LinkRequest<"join">,
+  { token, card, dryRun, featureLevel: level }: LinkRequest<"join">,
 ): Promise<LinkResponse<"join">> {
   const { keys, call } = await prepareLeaderCall(deps);
   const { identity, clock } = deps.services;
-  const joining = cardFrom(present(card, "who a region is"), identity, clock.now());
+  const presenter = cardFrom(present(card, "who a region is"), identity, clock.now());
+  requireCallerLevel(presenter.region, level);
+  const joining = { ...presenter, featureLevel: level ?? 0 };
   const ticket = peeringTokenId(textOr(token));
   const { region: regions, "region-ticket": tickets } = recordTables;
   const standby = textOr(token).startsWith(standbyMark);
-  // The caller runs an earlier release, so it gets an error that it knows.
-  const isTooOld = canFollow !== true || (await findLackingFeature(call, level ?? 0)) !== undefined;
-  if (standby && isTooOld) throw refuseCall("upgrade_under_way", {});
   const admission = {
-    joining: { region: joining.region, featureLevel: level ?? 0 },
+    joining: joining.region,
     linked: await knownRegions(call.deps.group.view),
   };
   const plan = (records: PlannedRecords): boolean => {

@@ -122,7 +122,7 @@ export function exemptionWrites(
   const records = new PlannedRecords(view);
   putFollowUp(records, `created:${name}`, {
     secret: name,
-    message: `A failover lost the creation of ${name} in ${from}, and the secret has now joined an environment. It could not wait as an orphan, because it is rotated, leased, managed or explicitly replicated, or because ${from} runs an earlier release.`,
+    message: `A failover lost the creation of ${name} in ${from}, and the secret has now joined an environment. It could not wait as an orphan, because it is rotated, leased, managed or explicitly replicated.`,
     remedy: `Delete it if you do not want it. ${quotedCommand("region orphans list")} in ${from} shows the changes that were lost with it.`,
   });
   return records.writes;

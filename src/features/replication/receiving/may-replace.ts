@@ -19,7 +19,10 @@ export interface OverwriteDeps {
   readonly from: string;
 }
 
-/** `requester` is the encoded principal. Older releases omit it; the administrator is assumed. */
+/**
+ * `requester` is the encoded principal. A request that 0.1.0 stored names none, so the
+ * administrator is assumed.
+ */
 export function mayReplace(
   deps: OverwriteDeps,
   secret: SecretRecord,

@@ -7,7 +7,7 @@ import { authoritiesIn, hasIssued } from "../../../core/crypto/certificate-text.
 import { maxLinkAuthorities } from "./take-bundle.ts";
 import type { KnownRegion } from "../../../generated/record-types.ts";
 import { knownRegions, type RegionServiceDeps } from "../known-regions.ts";
-import { linkHandlers, admitRegion, type LinkHandler } from "./link-handlers.ts";
+import { admitRegion, serveLinked } from "./link-handlers.ts";
 import {
   decodeLinkRequest,
   encodeLinkResponse,
@@ -91,9 +91,10 @@ async function serveKnown(
   );
   if (from === undefined) throw refuseCall("region_unknown", { region: "the caller" });
   using body = await readBody();
-  // The compiler cannot correlate the call's name with its handler's types.
-  const handler = linkHandlers[call] as LinkHandler<typeof call>;
-  return encodeLinkResponse(call, await handler(deps, decodeLinkRequest(call, body.bytes), from));
+  return encodeLinkResponse(
+    call,
+    await serveLinked(deps, call, decodeLinkRequest(call, body.bytes), from),
+  );
 }
 
 // A peer's certificate must be issued by a CA in its pinned bundle, be valid now, and name

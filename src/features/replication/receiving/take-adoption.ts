@@ -40,7 +40,6 @@ export async function takeAdoption(
     const target = { name: secret.name, arn: secret.arn };
     const under = materialThatSeals(keySearch(call.deps), keyring, secret.kmsKeyId);
     const home = { ...target, versionId: textOr(versionId), under };
-    // An earlier release does not say when it was written.
     const writtenAt = counterOf(writtenAtMs, "the time of an orphan");
     await recordExposed(
       call,

@@ -2,7 +2,6 @@
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { authoritiesIn } from "../../../core/crypto/certificate-text.ts";
 import type { KnownRegion } from "../../../generated/record-types.ts";
-import { requireSupport } from "../../../core/machine/feature-level.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { counterOf } from "../../../core/storage/codecs/internal-codec.ts";
@@ -19,8 +18,6 @@ export async function takeBundle(
   { region, clusterId }: KnownRegion,
   request: LinkRequest<"trust">,
 ): Promise<void> {
-  // A member with an older release would trust only the first CA.
-  requireSupport(call.deps.group.view, "caRotation");
   const authority = textOr(request.authority);
   const authorityGeneration = counterOf(request.generation, "a generation");
   const found = authority.length > maxBundleLength ? [] : authoritiesIn(authority);

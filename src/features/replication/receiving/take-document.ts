@@ -7,7 +7,6 @@ import type { EpochMs } from "../../../base/ids.ts";
 import { without } from "../../../base/objects.ts";
 import { Plaintext } from "../../../base/plaintext.ts";
 import type { Keyring } from "../../../core/crypto/keyring.ts";
-import { supports } from "../../../core/machine/feature-level.ts";
 import type { StateView } from "../../../core/machine/state-view.ts";
 import { isSameVersion } from "../offered-secret.ts";
 import { admittedPlacement } from "../rules/target-status.ts";
@@ -195,18 +194,14 @@ function versionsHere(
 function rotationHere(
   { arn, rotation }: SecretRecord,
   local: SecretRecord | undefined,
-  { region, view }: Receiver,
+  { region }: Receiver,
 ): Pick<SecretRecord, "rotation"> {
   if (rotation === undefined) return {};
   const functionArn = rotation.functionArn.replace(/^(arn:[^:]*:[^:]*):[^:]*:/, `$1:${region}:`);
   const isSame =
     local?.arn === inRegion(arn, region) && local.rotation?.functionArn === functionArn;
   const principal = principalHere(rotation, isSame ? local.rotation : undefined);
-  const here = { ...rotation, functionArn, principal };
-  if (supports(view, "objections")) return { rotation: here };
-  // A member on an earlier release would drop these fields, and its state would then differ.
-  const run = here.run && without(without(here.run, "isTakenBack"), "isScheduled");
-  return { rotation: { ...without(here, "accepted"), run } };
+  return { rotation: { ...rotation, functionArn, principal } };
 }
 
 /**
@@ -227,9 +222,7 @@ function principalHere(
 }
 
 /** A new primary must send the document to every other holder. */
-function placementHere(received: Placement, { view, region, now }: Receiver): Placement {
-  const known = supports(view, "followUps") ? received : without(received, "began");
-  const placement = supports(view, "return") ? known : without(known, "returned");
+function placementHere(placement: Placement, { region, now }: Receiver): Placement {
   if (placement.home !== region) return placement;
   return { ...placement, copies: owedByNewHome(placement.copies, now) };
 }

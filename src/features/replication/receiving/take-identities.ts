@@ -27,14 +27,8 @@ import {
   withSource,
   type SourceTerm,
 } from "../identity-source.ts";
-import {
-  applicationKeysFormat,
-  lineageFormat,
-  linkedTables,
-  ownFormat,
-  type RecordTarget,
-  type LinkedTable,
-} from "../linked-tables.ts";
+import { linkedTables, type RecordTarget, type LinkedTable } from "../linked-tables.ts";
+import { identityFormat } from "../region-wire.ts";
 import { maxRevocations, recordKeyOf } from "../sending/send-identities.ts";
 import { isParticipant, putGaps } from "../peer-gaps.ts";
 import { noteUndone } from "../../../core/services/regions/access-changes.ts";
@@ -60,27 +54,27 @@ const revocable = [principal, accessKey, accessToken].map(({ name }) => name);
 export async function cursorFor(
   follower: Follower,
   from: KnownRegion,
-  offer: Pick<Fields<"RegionOffer">, "identityFormat" | "identityEpoch">,
+  offer: Pick<Fields<"RegionOffer">, "identityEpoch">,
 ): Promise<Fields<"FollowerReport"> | undefined> {
   const { view } = follower.services.group;
   const keyring = requireKeyring(follower.services.keys);
   const home = identityHome(view);
   if (home === undefined || !isParticipant(view, from.region)) return undefined;
   const { region, epoch, revision, digest, expectsReturn } = home;
-  const format = commonFormat(view, offer.identityFormat);
-  const isSameSequence = home.heardFrom === sequenceOf(from, format);
+  const isSameSequence = home.heardFrom === sequenceOf(from);
   const cursor = {
     region,
     epoch,
     expectsReturn,
+    // Release 0.9.0 lists the keys of all records without this.
     acceptsDeletions: true,
     ...(isSameSequence && { revision, digest }),
   };
   const term = { region: from.region, epoch: counterOf(offer.identityEpoch, "an epoch") };
   if (term.epoch === 0 || isLater(home, term)) return cursor;
-  const keys = format >= applicationKeysFormat ? await sealUnsentKeys(follower, from) : undefined;
-  const report = { ...cursor, people: await unsentPeople(view, format), keys };
-  if (!mayHaveUnsentRevocations(home, from, format)) return report;
+  const keys = await sealUnsentKeys(follower, from);
+  const report = { ...cursor, people: await unsentPeople(view), keys };
+  if (!mayHaveUnsentRevocations(home, from)) return report;
   const fence = fenceOf(view);
   const revocations: Uint8Array[] = [];
   for await (const { content } of recordsOf(view, revocation.name)) revocations.push(content);
@@ -111,20 +105,15 @@ async function retainedRecords(view: QueryView, keyring: Keyring) {
 
 /**
  * Identifies the sequence that a cursor's revision belongs to. A restore of the source invalidates
- * the revision, and after an upgrade of either region the cursor may have skipped a table.
+ * the revision, and a cursor that was stored under an earlier format may have skipped a table.
  */
-function sequenceOf({ clusterId }: Sender, format: number): string {
-  return format === 0 ? clusterId : `${clusterId} ${format}`;
+function sequenceOf({ clusterId }: Sender): string {
+  return `${clusterId} ${identityFormat}`;
 }
 
-/** The latest format that both this region and the sender support. */
-function commonFormat(view: QueryView, theirs: number | null | undefined): number {
-  return Math.min(theirs ?? 0, ownFormat(view));
-}
-
-/** Whether this region may know revocations that the sender lacks and can apply. */
-function mayHaveUnsentRevocations(home: IdentityHome, from: Sender, format: number): boolean {
-  return format > 0 && (home.heardFrom !== sequenceOf(from, format) || home.digest.length === 0);
+/** Whether this region may know revocations that the sender lacks. */
+function mayHaveUnsentRevocations(home: IdentityHome, from: Sender): boolean {
+  return home.heardFrom !== sequenceOf(from) || home.digest.length === 0;
 }
 
 function fenceOf(view: QueryView): number {
@@ -147,22 +136,17 @@ export interface IdentityContext {
 export async function takeIdentities(
   context: IdentityContext,
   from: Sender,
-  received: Batch,
+  batch: Batch,
 ): Promise<PlannedRecords | undefined> {
   const { view, region } = context;
-  const format = commonFormat(view, received.format);
-  const batch = { ...received, format };
   const records = new PlannedRecords(view);
   const home = records.get(homes, identityHomeId);
   const term = { region: textOr(batch.region), epoch: counterOf(batch.epoch, "an epoch") };
   if (home === undefined || !isFollowed(view, home, from.region, term)) return undefined;
-  if (
-    mayHaveUnsentRevocations(home, from, format) &&
-    counterOf(batch.fence, "a fence") !== fenceOf(view)
-  ) {
+  if (mayHaveUnsentRevocations(home, from) && counterOf(batch.fence, "a fence") !== fenceOf(view)) {
     return undefined;
   }
-  if (!mayHaveUnsentRevocations(home, from, format) && (await lacksRevocation(view, batch))) {
+  if (!mayHaveUnsentRevocations(home, from) && (await lacksRevocation(view, batch))) {
     resetIdentityCursor(records);
     return records;
   }
@@ -186,16 +170,8 @@ export async function takeIdentities(
   });
   afterLastBatch({ view, records }, { from, here: region }, batch);
   // While this region follows one cluster, it makes no changes and loses none.
-  if (batch.isLast === true && mayHaveUnsentRevocations(home, from, format)) {
-    await noteUndone(
-      { view, records },
-      {
-        region,
-        known: home.included,
-        included: format >= lineageFormat ? included : undefined,
-        replaced,
-      },
-    );
+  if (batch.isLast === true && mayHaveUnsentRevocations(home, from)) {
+    await noteUndone({ view, records }, { region, known: home.included, included, replaced });
   }
   return records;
 }
@@ -205,7 +181,7 @@ export async function takeIdentities(
  * put back. It deletes revocations only above `maxRevocations`.
  */
 async function lacksRevocation(view: QueryView, batch: Batch): Promise<boolean> {
-  if (batch.isLast !== true || batch.listsDeletions === true || !batch.format) return false;
+  if (batch.isLast !== true || batch.listsDeletions === true) return false;
   const kept = new Set(batch.present?.filter((key) => isInTables([revocation.name], key)));
   if (kept.size >= maxRevocations) return false;
   for await (const { id } of recordsOf(view, revocation.name)) {
@@ -244,14 +220,8 @@ function afterLastBatch(
   if (batch.region === here && batch.returnable === true) {
     beginTakeover(records, view, previousSource ?? from.region);
   }
-  if (from.lacksTables === true && !lacksTables(from, batch)) {
-    putGaps(records, from.region, { lacksTables: false });
-  }
-}
-
-/** Whether the batch lacks the newer tables. From format 2, a source merges those in first. */
-function lacksTables(from: Sender, { format }: Batch): boolean {
-  return from.lacksTables === true && (format ?? 0) < 2;
+  // The source has merged the retained records before it listed its own.
+  if (from.lacksTables === true) putGaps(records, from.region, { lacksTables: false });
 }
 
 /**
@@ -278,10 +248,7 @@ async function applyBatch(
 ): Promise<readonly string[]> {
   const { changed, added } = applyRecords(target, batch.records ?? []);
   if (batch.listsDeletions === true) removeDeleted(target, batch.deleted ?? []);
-  else if (batch.isLast === true) {
-    const format = lacksTables(from, batch) ? 0 : batch.format;
-    changed.push(...(await removeAbsent(target, target.view, { ...batch, format })));
-  }
+  else if (batch.isLast === true) changed.push(...(await removeAbsent(target, target.view, batch)));
   const wasComplete = home.digest.length > 0;
   if (wasComplete && sourceCluster(home) === from.clusterId) return [];
   const isRestored = wasComplete && home.region === from.region;
@@ -303,7 +270,7 @@ function homeAfter(
   { here, from, term }: { readonly here: string; readonly from: Sender; readonly term: SourceTerm },
   batch: Batch,
 ): IdentityHome {
-  const heardFrom = sequenceOf(from, batch.format ?? 0);
+  const heardFrom = sequenceOf(from);
   const cursor = { heardFrom, revision: counterOf(batch.revision, "a revision") };
   if (batch.isLast !== true) {
     return {
@@ -342,7 +309,7 @@ function applyRecords(target: RecordTarget, received: readonly Fields<"LinkedRec
   for (const record of received) {
     // A newer release may link more tables than this one has.
     const table = linkedTables.find(({ name }) => name === record.table);
-    if (table === undefined || (table.since ?? 0) > ownFormat(target.view)) continue;
+    if (table === undefined) continue;
     const [id, content] = [textOr(record.id), bytesOr(record.content)];
     const known = target.view.record({ table: table.name, id });
     const isSame = known !== undefined && isPackedAs(target, table, id, [known.content, content]);
@@ -384,7 +351,7 @@ async function removeAbsent(
 ): Promise<readonly string[]> {
   const present = new Set(batch.present);
   const removed: string[] = [];
-  for (const table of linkedTables.filter(({ since = 0 }) => since <= (batch.format ?? 0))) {
+  for (const table of linkedTables) {
     for await (const { id, content } of recordsOf(view, table.name)) {
       const place = recordKeyOf({ table, id });
       if (present.has(place)) continue;

@@ -2,7 +2,6 @@
 // which changes those may be. They are stored until the primary region has examined them.
 import { arnSuffix } from "../../../base/arn.ts";
 import type { RecordWrite } from "../../../core/machine/change-records.ts";
-import { supports } from "../../../core/machine/feature-level.ts";
 import { historyOf } from "../../../core/machine/history-records.ts";
 import type { StateView } from "../../../core/machine/state-view.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
@@ -29,7 +28,7 @@ export function lostRestrictions(
 ): readonly RecordWrite[] {
   const { name, arn, placement } = winner.secret;
   const family = placement?.family;
-  if (!supports(view, "followUps") || !family || local.placement?.family !== family) return [];
+  if (!family || local.placement?.family !== family) return [];
   const entries = lostEntries(view, local, winner);
   const lastAt = (isMeant: (entry: Change) => boolean | undefined) => entries.findLast(isMeant)?.at;
   const { deletion, policyPrincipals = [] } = local;

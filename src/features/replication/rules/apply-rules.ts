@@ -74,7 +74,7 @@ export class RuleApplier {
     if (isCurrent && (await this.#visitChanges(to.region, rules, last, due))) return;
     this.#sweep = undefined;
     // Add no replicas until the region shares identities: its own principals could read the values.
-    if (rules.length > 0 && !(await fetchTargetStatus(this.#wire, to, {})).acceptsRules) return;
+    if (rules.length > 0 && !(await fetchTargetStatus(this.#wire, to, {})).sharesIdentities) return;
     this.#sweep = await this.#visitAll(to.region, rules, stored.revision);
     if (rules.length > 0) return;
     await changeRecords(this.#call(), (records) => {

@@ -7,7 +7,6 @@ import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import type { Findings } from "./findings.ts";
-import { levelNeededBy } from "../definition-level.ts";
 
 export class EnvironmentSources {
   readonly #call: OperationCall;
@@ -15,8 +14,6 @@ export class EnvironmentSources {
   /** For each folder or secret, one environment that needs it. */
   readonly #neededBy = new Map<string, string>();
   #isAnyAbsent = false;
-  /** Maps each environment that the other region is to hold to the feature level that it needs. */
-  readonly environments = new Map<string, number>();
 
   constructor(call: OperationCall, to: string) {
     this.#call = call;
@@ -28,7 +25,6 @@ export class EnvironmentSources {
     if (isAbsentFrom(this.#to, secret)) this.#isAnyAbsent = true;
     else if (definesEnvironment(secret)) {
       const folder = folderOf(secret.name);
-      this.environments.set(folder, levelNeededBy(secret));
       for (const each of [folder, ...(secret.definition?.sources ?? [])]) {
         this.#neededBy.set(each, folder);
       }
@@ -36,7 +32,7 @@ export class EnvironmentSources {
   }
 
   async addMissing(findings: Findings): Promise<void> {
-    if (!this.#isAnyAbsent || this.environments.size === 0) return;
+    if (!this.#isAnyAbsent || this.#neededBy.size === 0) return;
     const { deps, caller } = this.#call;
     const absent = sharedSecrets(deps.group.view, (each) => isAbsentFrom(this.#to, each), caller);
     for await (const { name } of absent) {

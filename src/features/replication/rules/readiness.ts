@@ -12,7 +12,6 @@ import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import type { RegionSetup } from "../known-regions.ts";
 import { Findings } from "./findings.ts";
 import { namesOnly, regionalPolicies } from "./regional-policies.ts";
-import { unservedBy } from "./older-release.ts";
 import { addSetupFindings, mayFetchKeys } from "./regional-setup.ts";
 
 import { isLivePrimary, dependenciesOf, superuserOf, superuserReader } from "./rules.ts";
@@ -42,7 +41,6 @@ import { signOnClients } from "../../../core/services/access/sign-on-clients.ts"
 import { recordsIn } from "../../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
-import type { ProducedKind } from "../../../contract/secret-kinds.ts";
 import { producedKindOf } from "../../../core/secrets/owning-service.ts";
 import { EnvironmentSources } from "./environment-sources.ts";
 import type { BackupStatus } from "../../../generated/public-contract.ts";
@@ -110,11 +108,6 @@ export async function assessReadiness(
   } else if (heardAt !== undefined) {
     const unsent = await listUnsentKeys(call.deps, heardAt);
     for (const each of unsent) findings.add("application_key_unusable", each);
-  }
-  if (typeof status !== "string" && status.sharesIdentities) {
-    for await (const each of unservedBy(view, status.featureLevel)) {
-      findings.add("release_too_old", each);
-    }
   }
   return { ...survey.result(status, setup), replicas };
 }
@@ -184,7 +177,6 @@ class Survey {
   readonly #providerHosts = new Map<string, string>();
   /** The other regions that have replicas. */
   readonly #holders = new Set<string>();
-  readonly #produced: (readonly [name: string, ProducedKind])[] = [];
   #hasRegionalPolicy = false;
 
   constructor(call: OperationCall, to: string, maxLagSeconds: number) {
@@ -225,7 +217,7 @@ class Survey {
   compareClocks(theirs: number): void {
     const minutes = Math.trunc((theirs - this.#call.deps.clock.now()) / 60_000);
     const text = `${this.regions.to} is ${Math.abs(minutes)} min ${minutes > 0 ? "ahead" : "behind"}`;
-    if (theirs > 0 && minutes !== 0) this.findings.add("clock_differs", text);
+    if (minutes !== 0) this.findings.add("clock_differs", text);
   }
 
   addPolicy(name: string): void {
@@ -268,7 +260,6 @@ class Survey {
     const { findings } = this;
     const { to } = this.regions;
     if (!status.sharesIdentities) findings.add("identities_not_shared", to);
-    if (!status.isUpgraded && this.#rules.length > 0) findings.add("upgrade_needed", to);
     for (const key of status.unusableKeys) findings.add("key_unusable", key);
     for (const name of status.missingFunctions) {
       for (const secret of this.#functions.get(name) ?? []) {
@@ -279,14 +270,7 @@ class Survey {
     findings.adopt(this.#conditional, status.standsIn ? "replica_key_differs" : "regional_policy");
   }
 
-  #addGapsOf({ featureLevel, linked }: TargetStatus): void {
-    for (const [name, kind] of this.#produced) {
-      if (featureLevel < kind.since) this.findings.add("release_too_old", `${kind.title} ${name}`);
-    }
-    for (const [folder, needed] of this.sources.environments) {
-      if (featureLevel >= needed) continue;
-      this.findings.add("release_too_old", `environment ${folder}`);
-    }
+  #addGapsOf({ linked }: TargetStatus): void {
     for (const region of linked.length > 0 ? this.#holders : []) {
       if (region !== this.regions.to && !linked.includes(region)) {
         this.findings.add("link_missing", region);
@@ -294,17 +278,15 @@ class Survey {
     }
   }
 
-  #addHealthOf({ health, standsIn, sharesIdentities }: TargetStatus, setup: RegionSetup): void {
+  #addHealthOf({ health, standsIn }: TargetStatus, setup: RegionSetup): void {
     const { findings } = this;
     const { to } = this.regions;
     // A replication rule promises a failover that is transparent to applications. Clients of
     // explicit replicas address the replica's own region, as on AWS.
     const isTransparent = this.#rules.length > 0;
     if (isTransparent && !standsIn) findings.add("stand_in_missing", to);
-    if (health === undefined) {
-      if (sharesIdentities) findings.add("target_not_checked", to);
-      return;
-    }
+    // A region with other identities reports no health, and `identities_not_shared` says so.
+    if (health === undefined) return;
     for (const each of health.failing) findings.add("target_failing", each);
     for (const each of health.atRisk) findings.add("target_at_risk", each);
     this.#addProvidersOf(health, setup);
@@ -342,9 +324,7 @@ class Survey {
 
   #visitRotation(secret: SecretRecord): void {
     const { name, rotation } = secret;
-    const kind = producedKindOf(secret);
-    if (kind !== undefined) {
-      this.#produced.push([name, kind]);
+    if (producedKindOf(secret) !== undefined) {
       this.#visitSuperuser(secret);
     }
     if (rotation?.isEnabled !== true) return;

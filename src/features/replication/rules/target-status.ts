@@ -1,10 +1,9 @@
 // Whether a region has what it needs to take over from another: the client and server of the link's
 // `readiness` call, and the conditions under which a region accepts a rule's replica.
 import { refuseCall } from "../../../contract/errors/errors.ts";
-import { without } from "../../../base/objects.ts";
 import type { KnownRegion, ReadinessReport } from "../../../generated/record-types.ts";
 import { mayDo } from "../../../core/keys/key-states.ts";
-import { supports, featureLevel } from "../../../core/machine/feature-level.ts";
+import { featureLevel } from "../../../core/machine/feature-level.ts";
 import type { QueryView, StateView } from "../../../core/machine/state-view.ts";
 import { isReplica, ruleOrigin, type Placement } from "../../../core/secrets/placement.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
@@ -26,7 +25,6 @@ import { borrowerOf } from "../takeover.ts";
 import type { LinkResponse, LinkRequest, RegionWire } from "../region-wire.ts";
 import { boundedFindings } from "./findings.ts";
 import { isSharedWith } from "../peer-gaps.ts";
-import { since } from "../../../contract/feature-levels.ts";
 import { replicationTables } from "../tables.ts";
 
 /** The maximum number of functions, and of keys, that one call checks. */
@@ -44,18 +42,15 @@ const healthLists = ["failing", "atRisk", ...ofSetup] as const;
 
 export interface TargetStatus {
   readonly sharesIdentities: boolean;
-  readonly featureLevel: number;
-  readonly isUpgraded: boolean;
-  readonly acceptsRules: boolean;
   readonly standsIn: boolean;
   readonly missingFunctions: readonly string[];
   readonly unusableKeys: readonly string[];
   readonly borrowers: readonly string[];
-  /** By its own clock. Zero if it does not say. */
+  /** By its own clock. */
   readonly now: number;
-  /** The regions that it is linked with. Empty if it does not say. */
+  /** The regions that it is linked with. Empty unless it shares identities. */
   readonly linked: readonly string[];
-  /** Undefined unless it was requested, and the region shares identities and supports it. */
+  /** Undefined unless it was requested, and the region shares identities. */
   readonly health: TargetHealth | undefined;
 }
 
@@ -66,16 +61,11 @@ export async function fetchTargetStatus(
   request: LinkRequest<"readiness">,
 ): Promise<TargetStatus> {
   const response = await wire.ask(to, "readiness", request);
-  const sharesIdentities = response.sharesIdentities === true;
-  const isUpgraded = (response.featureLevel ?? 0) >= since.replicationRules;
   return {
-    sharesIdentities,
-    featureLevel: response.featureLevel ?? 0,
-    isUpgraded,
+    sharesIdentities: response.sharesIdentities === true,
     now: counterOf(response.nowMs, "a time"),
     borrowers: (response.borrowers ?? []).slice(0, maxKnownRegions),
     linked: response.linked ?? [],
-    acceptsRules: sharesIdentities && isUpgraded,
     standsIn: response.standsIn === true,
     missingFunctions: response.missingFunctions ?? [],
     unusableKeys: response.unusableKeys ?? [],
@@ -185,21 +175,13 @@ async function keepReport(
 }
 
 /**
- * Returns a received placement as this region may store it. Throws `upgrade_under_way` or
- * `identities_not_shared` for a rule's replica whose access this region could not enforce.
+ * Returns a received placement. Throws `identities_not_shared` for a rule's replica whose access
+ * this region could not enforce.
  */
 export function admittedPlacement(
   { view, region, from }: { readonly view: StateView; region: string; from: string },
   placement: Placement,
 ): Placement {
-  const isUpgraded = (): boolean => supports(view, "replicationRules");
-  if (ruleOrigin(placement, region) === undefined) {
-    // Members on an older release would drop the field, and their state would diverge.
-    return placement.byRule === undefined || isUpgraded()
-      ? placement
-      : without(placement, "byRule");
-  }
-  if (!isUpgraded()) throw refuseCall("upgrade_under_way", {});
-  if (!isSharedWith(view, from)) throw refuseCall("identities_not_shared", { region: from });
-  return placement;
+  if (ruleOrigin(placement, region) === undefined || isSharedWith(view, from)) return placement;
+  throw refuseCall("identities_not_shared", { region: from });
 }

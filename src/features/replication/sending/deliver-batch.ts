@@ -40,12 +40,6 @@ const unreadable: ItemAnswer = {
   reason: describeRefusal({ code: "decryption_failed", facts: {} }),
 };
 
-const tooNew: ItemAnswer = {
-  outcome: outcomes.ITEM_OUTCOME_FAILED,
-  reason:
-    "It defines an environment or belongs to a retired region, and is sent once every node of that region is upgraded.",
-};
-
 /** A batch's sequence number, and the digest of the batch before it. */
 export type BatchPosition = Pick<BatchAddress, "sequence" | "previous">;
 
@@ -139,8 +133,7 @@ export async function deliver(
   const { place, sealed } = await sealBatch(deps, to, delivery);
   const { answers } = await wire.ask(to, "deliver", { ...position, ...sealed });
   const remaining = [...(answers ?? [])];
-  const responses = items.map(({ item, lacksUnreadable, isInquiry, awaitsUpgrade }) => {
-    if (awaitsUpgrade === true) return tooNew;
+  const responses = items.map(({ item, lacksUnreadable, isInquiry }) => {
     const response = item === undefined ? unreadable : (remaining.shift() ?? {});
     if (isInquiry === true && response.outcome === outcomes.ITEM_OUTCOME_AGAIN) return unreadable;
     const isPartial = response.outcome === outcomes.ITEM_OUTCOME_PARTIAL;

@@ -40,7 +40,7 @@ export async function sendForcedDeletion(deps: PushDeps, to: KnownRegion): Promi
     if (answer?.outcome === outcomes.ITEM_OUTCOME_DONE) return;
     putFollowUp(records, `deletion:${name}`, {
       secret: name,
-      message: `${name} was deleted here while ${to.region} was away, which may still have it. ${answer?.reason ?? "That region runs an earlier release."}`,
+      message: `${name} was deleted here while ${to.region} was away, which may still have it. ${answer?.reason ?? ""}`,
       remedy: `Delete it in ${to.region}.`,
     });
   });

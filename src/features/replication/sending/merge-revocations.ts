@@ -1,6 +1,5 @@
 // The source applies a follower's revocations before its own records replace the follower's.
 import type { KnownRegion, Revocation } from "../../../generated/record-types.ts";
-import { featureLevel } from "../../../core/machine/feature-level.ts";
 import { applyNarrowing } from "../../../core/services/access/narrowings.ts";
 import { mergeRevocation } from "../../../core/services/access/revocations.ts";
 import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
@@ -27,7 +26,6 @@ export async function mergeRevocations(
 ): Promise<void> {
   const { view } = call.deps.group;
   const received = (report.revocations ?? []).map((bytes) => table.decode(bytes));
-  const level = featureLevel(view);
   const merge = (batch: readonly Revocation[], first?: (records: PlannedRecords) => void) =>
     changeRecords(call, (records) => {
       first?.(records);
@@ -35,7 +33,7 @@ export async function mergeRevocations(
         // The session key was replaced when that region was forgotten, and is in use again.
         if (each.kind === "keys-replaced" && follower.wasForgotten) {
           records.put(table, revocationId(each), each);
-        } else mergeRevocation(records, each, level);
+        } else mergeRevocation(records, each);
       }
       const home = records.get(homes, identityHomeId);
       // Rewrite `identity-home` to advance the fence, as a local revocation does.
@@ -53,8 +51,7 @@ export async function mergeRevocations(
       narrowed?.map((each) => [`${each.table} ${each.id}`, bytesOr(each.content)]),
     );
     await merge(batch, (records) => {
-      // An earlier release passes these revocations on, but does not know what they ask for.
-      for (const each of theirs.size > 0 ? batch : []) applyNarrowing(records, each, theirs);
+      for (const each of batch) applyNarrowing(records, each, theirs);
     });
   }
   const rest = [...(await impliedRevocations(call.deps, follower, received)), ...received];

@@ -10,12 +10,7 @@ import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { isUnreceived, listFoldersAndSources, LostDefinitions } from "../lost-definitions.ts";
 import { packHistory } from "../shared-history.ts";
 import type { BatchGroup } from "./batch-groups.ts";
-import {
-  packedItem,
-  type PackedItem,
-  type PackingDeps,
-  type PendingSecret,
-} from "./packed-item.ts";
+import { packedItem, type PackedItem, type PendingSecret } from "./packed-item.ts";
 import type { PendingBatch } from "../torn-batches.ts";
 
 /** Soft limits: a batch that has reached either accepts no further group. */
@@ -49,7 +44,6 @@ export interface PackedBatch extends Disposable {
 }
 
 type Call = Pick<OperationCall, "deps" | "caller">;
-type Receiver = Required<Pick<PackingDeps, "to" | "featureLevel">>;
 
 /** Tracks the size of a batch while it is packed. */
 class Fill {
@@ -88,7 +82,7 @@ class Fill {
  */
 export async function packBatch(
   call: Call,
-  receiver: Receiver,
+  to: string,
   { secrets, wanted, after }: OfferedSecrets & { readonly after: number },
 ): Promise<PackedBatch> {
   const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
@@ -103,9 +97,9 @@ export async function packBatch(
     for (const [at, secret] of secrets.slice(after).entries()) {
       if (!fill.admits(secret.group)) break;
       if (slices.isOver()) await slices.rest();
-      const lostEnvironmentParts = await listLostParts(call, lost, secret.secret, receiver.to);
+      const lostEnvironmentParts = await listLostParts(call, lost, secret.secret, to);
       const pending = { ...secret, ...wanted[after + at], lostEnvironmentParts };
-      const item = await packOne(call, receiver, pending, fill.room);
+      const item = await packOne(call, to, pending, fill.room);
       packed.push(item);
       const kept = fill.add(item);
       if (kept === packed.length) continue;
@@ -143,7 +137,7 @@ async function listLostParts(
 
 async function packOne(
   { deps: services }: Call,
-  receiver: Receiver,
+  to: string,
   {
     secret,
     policy,
@@ -156,8 +150,8 @@ async function packOne(
 ): Promise<PackedItem | undefined> {
   const { view } = services.group;
   const history = await packHistory(view, { secret, read }, historyAfter);
-  const isTakenOver = isTakeoverOpen(view, receiver.to);
-  const packing = { services, keyring: requireKeyring(services.keys), ...receiver, isTakenOver };
+  const isTakenOver = isTakeoverOpen(view, to);
+  const packing = { services, keyring: requireKeyring(services.keys), to, isTakenOver };
   const pending = {
     secret,
     policy,

@@ -34,7 +34,6 @@ import { isDefinition } from "../../../core/secrets/commands/accept-definition.t
 import type { StateView } from "../../../core/machine/state-view.ts";
 import { identityHome } from "../identity-source.ts";
 import { isExempt } from "../orphans.ts";
-import { isTooNewFor } from "../definition-level.ts";
 
 export interface PackedItem extends Disposable {
   readonly secret: SecretRecord;
@@ -43,8 +42,6 @@ export interface PackedItem extends Disposable {
   readonly mark: DocumentMark;
   /** Undefined if a labelled value cannot be decrypted, in which case nothing is sent. */
   readonly item: Fields<"ParcelItem"> | undefined;
-  /** Whether `item` is undefined because the region cannot store the secret until its upgrade. */
-  readonly awaitsUpgrade?: boolean;
   /** Complete except for unlabelled values that cannot be decrypted. */
   readonly lacksUnreadable: boolean;
   /** Sent without values, only to learn whether its secret was deleted after the backup. */
@@ -57,8 +54,6 @@ export interface PackingDeps {
   readonly keyring: Keyring;
   /** The destination region. */
   readonly to: string;
-  /** The destination's, if it is known. */
-  readonly featureLevel?: number;
   /** Whether this region has taken over from the destination, and has not failed back. */
   readonly isTakenOver?: boolean;
 }
@@ -98,9 +93,6 @@ export function packedItem(
     const lineage = placement.lineage.map(markTo);
     const { versions } = offerOf(secret);
     return { ...packed, ...nothing, item: { ...about, removed: true, lineage, versions } };
-  }
-  if (isTooNewFor(secret, deps.featureLevel)) {
-    return { ...packed, ...nothing, item: undefined, awaitsUpgrade: true };
   }
   const fromBackup = isFromBackup(deps.services.group.view, secret);
   const values = orInquiry(packedValues(deps, { secret, wanted }, maxBytes), { fromBackup });

@@ -11,8 +11,13 @@ import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { WorkSlices } from "../../../core/services/work-slices.ts";
 import { identityHome } from "../identity-source.ts";
 import { ownAddresses } from "../known-regions.ts";
-import { type LinkResponse, outcomes, type ItemAnswer, type RegionWire } from "../region-wire.ts";
-import { ownFormat } from "../linked-tables.ts";
+import {
+  identityFormat,
+  type LinkResponse,
+  outcomes,
+  type ItemAnswer,
+  type RegionWire,
+} from "../region-wire.ts";
 import { offerBytes, offerOf } from "../offered-secret.ts";
 import { deliver, nextPosition, recordResponses, type BatchPosition } from "./deliver-batch.ts";
 import { failedReplicas, maxNamedFailures } from "./failed-replicas.ts";
@@ -32,7 +37,7 @@ import { sendForcedDeletion } from "./forced-deletions.ts";
 import { groupOf, stillPending } from "./batch-groups.ts";
 import { counterOf } from "../../../core/storage/codecs/internal-codec.ts";
 import { sendRestrictions } from "./send-restrictions.ts";
-import { findLackingFeature, lacksFeature, noteFeatureLevel } from "../region-support.ts";
+import { noteFeatureLevel } from "../region-levels.ts";
 
 export interface PushDeps {
   readonly call: Pick<OperationCall, "deps" | "caller">;
@@ -60,18 +65,11 @@ export interface PushRound {
   readonly awaitsRebuild: boolean;
   /** How many batches the other region had applied when the round began. */
   readonly appliedBatches: number;
-  /** The other region's; 0 if its release does not report it. */
-  readonly featureLevel: number;
 }
 
 type RemoteState = Pick<
   PushRound,
-  | "addresses"
-  | "hasOrphans"
-  | "sharesIdentities"
-  | "awaitsRebuild"
-  | "appliedBatches"
-  | "featureLevel"
+  "addresses" | "hasOrphans" | "sharesIdentities" | "awaitsRebuild" | "appliedBatches"
 >;
 
 /** The maximum number of secrets in one offer, which may take several batches to deliver. */
@@ -114,12 +112,7 @@ async function pushBacklog(
     resumeAfter: after,
     ...remote,
   };
-  await noteFeatureLevel(deps.call, to, remote.featureLevel);
   if (!offer.identities) await withdrawSessionKey(deps, to);
-  else {
-    const lacking = await findLackingFeature(deps.call, remote.featureLevel);
-    if (lacking !== undefined) throw lacksFeature(to.region, lacking);
-  }
 
   await sendCopy(deps, to, offer.protectionDigest);
   const identities = await identitiesFor(deps, to, offer.identities);
@@ -195,9 +188,10 @@ async function offerSecrets(
     addresses: [...(await ownAddresses(view))],
     owed: owed.length,
     failed: [...failed, ...left].slice(0, maxNamedFailures),
-    identityFormat: ownFormat(view),
+    identityFormat,
     identityEpoch: home?.region === deps.call.deps.identity.region ? home.epoch : 0,
   });
+  await noteFeatureLevel(deps.call, to, offer.featureLevel ?? 0);
   await noteOwnRebuild(deps.call, counterOf(offer.rebuiltAtMs, "a time"));
   return {
     secrets,
@@ -210,7 +204,6 @@ async function offerSecrets(
       sharesIdentities: Boolean(offer.identities),
       awaitsRebuild: offer.isRebuilt === true,
       appliedBatches: counterOf(offer.sequence, "a sequence"),
-      featureLevel: offer.featureLevel ?? 0,
     },
     identities: offer.identities,
     protectionDigest: offer.protectionDigest,
@@ -231,8 +224,7 @@ async function deliverSecrets(
 ): Promise<PushRound> {
   const { clock } = deps.call.deps;
   const endsMs = clock.monotonicMs() + roundMs;
-  const receiver = { to: to.region, featureLevel: remote.featureLevel };
-  const pack = (after: number) => packBatch(deps.call, receiver, { secrets, wanted, after });
+  const pack = (after: number) => packBatch(deps.call, to.region, { secrets, wanted, after });
   const sent: SentBatch[] = [];
   let through = 0;
   for (let batch: PackedBatch | undefined = await pack(0); batch !== undefined;) {

@@ -17,6 +17,7 @@ import { isOnHold } from "../../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { ReplicaComparison } from "./replica-comparison.ts";
 import { Rounds } from "../../../base/rounds.ts";
+import { RefusedError } from "../../../contract/errors/errors.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 export interface RegionLinksDeps {
@@ -41,9 +42,11 @@ export interface LinkState {
   readonly trouble: string | undefined;
   /** Whether the last round failed. */
   readonly isFailing: boolean;
+  /** Whether it failed because the region is too old. */
+  readonly isTooOld: boolean;
   /** What the region reported in the last successful round. */
   readonly remote:
-    | Pick<PushRound, "hasOrphans" | "sharesIdentities" | "appliedBatches" | "featureLevel">
+    | Pick<PushRound, "hasOrphans" | "sharesIdentities" | "appliedBatches">
     | undefined;
 }
 
@@ -62,6 +65,7 @@ interface Link {
   trouble: string | undefined;
   remote: LinkState["remote"];
   failures: number;
+  isTooOld: boolean;
   readonly comparison: ReplicaComparison;
   readonly history: LagHistory;
   resumeAfter: IndexPlace | undefined;
@@ -90,19 +94,22 @@ export class RegionLinks {
   }
 
   stateOf(region: string): LinkState {
-    const { heardAt, calledAt, trouble, comparison, remote, failures } = this.#linkTo(region);
+    const { heardAt, calledAt, trouble, comparison, remote, failures, isTooOld } =
+      this.#linkTo(region);
     const isFailing = failures > 0;
-    return { heardAt, calledAt, trouble: trouble ?? comparison.trouble, isFailing, remote };
+    return {
+      heardAt,
+      calledAt,
+      trouble: trouble ?? comparison.trouble,
+      isFailing,
+      isTooOld,
+      remote,
+    };
   }
 
   /** Why the last round failed. Unlike `stateOf`, this ignores the findings of comparisons. */
   errorOf(region: string): string | undefined {
     return this.#linkTo(region).trouble;
-  }
-
-  /** The level that the region last reported to this leader, or 0. */
-  featureLevelOf(region: string): number {
-    return this.#links.get(region)?.remote?.featureLevel ?? 0;
   }
 
   /** The replicas that the last comparison found to receive no updates. */
@@ -183,10 +190,12 @@ export class RegionLinks {
       if (link.failures >= failuresUntilUnreachable) trail.record("ReachRegion", { region });
       if (link.failures > 0) link.comparison.forgetError();
       link.failures = 0;
+      link.isTooOld = false;
       return round.hasMore ? 0 : heartbeatMs;
     } catch (error) {
       if (!isLinkError(error)) onFatal(error);
       link.trouble = error instanceof Error ? error.message : String(error);
+      link.isTooOld = error instanceof RefusedError && error.refusal.code === "region_too_old";
       link.failures += 1;
       if (link.failures === failuresUntilUnreachable) {
         trail.record("LoseRegion", { region }, { errorMessage: link.trouble });
@@ -214,8 +223,6 @@ export class RegionLinks {
     link.resumeAfter = round.resumeAfter;
     // The region has lost what it acknowledged, as when an older copy of its disk was put back.
     if (round.appliedBatches < (link.remote?.appliedBatches ?? 0)) link.comparison.makeDue();
-    // An upgraded region can store the replicas that were too new for it.
-    if (round.featureLevel > (link.remote?.featureLevel ?? Infinity)) link.comparison.makeDue();
     if (round.hasFailed) link.retry ??= this.#retryAfter(retry.firstMs);
     await this.#retryIfDue(call, region, link);
     await this.#noteAddresses(call, known, round.addresses);
@@ -257,6 +264,7 @@ export class RegionLinks {
       trouble: undefined,
       remote: undefined,
       failures: 0,
+      isTooOld: false,
       comparison: new ReplicaComparison(this.#deps),
       history: new LagHistory(this.#deps.service.services.clock),
       resumeAfter: undefined,

@@ -122,7 +122,7 @@ export async function repairReplicas(
   }
   await sendPurged(view, deps.wire, to);
   await noteContact(deps.call, to.region, "compared");
-  if (remote.tellsReads) await fetchReads(deps.call, deps.wire, to);
+  await fetchReads(deps.call, deps.wire, to);
   const repaired = different.length + taken + remote.stranded.length - stranded.length;
   return { repaired, stranded, ...open };
 }
@@ -152,8 +152,6 @@ async function settlePrimaries(
 }
 
 interface RemoteReplicas {
-  /** Whether the region supports the `reads` call. */
-  readonly tellsReads: boolean;
   /** The buckets that differ. */
   readonly compared: Set<number>;
   /** The secrets in those buckets that match, by `order`, which needs less memory than names. */
@@ -172,7 +170,6 @@ async function remoteReplicas(
   { digests, only = [] }: { readonly digests: readonly Uint8Array[]; readonly only?: number[] },
 ): Promise<RemoteReplicas> {
   const remote = {
-    tellsReads: false,
     compared: new Set<number>(),
     same: new Set<number>(),
     stranded: [],
@@ -187,7 +184,6 @@ async function remoteReplicas(
       remote.compared.add(bucket ?? 0);
       await classifyReplicas(remote, to, { view: call.deps.group.view, copies: secrets ?? [] });
     }
-    remote.tellsReads = response.tellsReads === true;
     left = response.left ?? [];
     if (left.length === 0) break;
   }
@@ -257,7 +253,7 @@ function isStranded(
 ): boolean {
   if (secret === undefined || !isHolder(secret, region)) return true;
   if (suffix !== arnSuffix(secret.arn)) return isReplica(secret) || hasFailed(secret, region);
-  return Boolean(familyDigest) && familyDigest !== digestOf(secret.placement?.family ?? "");
+  return familyDigest !== digestOf(secret.placement?.family ?? "");
 }
 
 function isSameDocument(

@@ -16,7 +16,8 @@ import {
   isSameTerm,
   type SourceTerm,
 } from "../identity-source.ts";
-import { linkedTables, ownFormat, type LinkedTable } from "../linked-tables.ts";
+import { linkedTables, type LinkedTable } from "../linked-tables.ts";
+import { identityFormat } from "../region-wire.ts";
 import type { Keyring } from "../../../core/crypto/keyring.ts";
 import type { PushDeps } from "./push-documents.ts";
 import { shareSessionKey } from "./session-key.ts";
@@ -69,12 +70,7 @@ export async function identitiesFor(
   const changes = changesSince(since, { listing, deleted, keyring: requireKeyring(keys) });
   const { before, included } = identityHome(group.view) ?? home;
   const lineage = { before, included: [...included] };
-  const state = {
-    format: ownFormat(group.view),
-    fence: report.fence,
-    atMs: listing.at,
-    ...lineage,
-  };
+  const state = { format: identityFormat, fence: report.fence, atMs: listing.at, ...lineage };
   await pruneRevocations(call, listing);
   await pruneAccessChanges(call);
   return { ...term, regions: [...home.regions], ...state, ...changes };
@@ -303,10 +299,8 @@ function deletionsFrom({ rows, digest }: Listing, now: readonly SharedRow[]): De
  */
 function deletedSince(
   { rows, deletions }: Listing,
-  { acceptsDeletions, digest: reported }: Fields<"FollowerReport">,
+  { digest: reported }: Fields<"FollowerReport">,
 ): readonly string[] | undefined {
-  // An earlier release accepts only the keys of all records.
-  if (acceptsDeletions !== true) return undefined;
   const theirDigest = bytesOr(reported);
   const first = deletions.findIndex(({ digest }) => hasSameBytes(digest, theirDigest));
   if (first < 0) return undefined;

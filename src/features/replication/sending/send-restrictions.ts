@@ -54,7 +54,6 @@ async function repeatHere(call: ProposingCall, pending: Pending): Promise<readon
   return [...pending.values()].map(([, id]) => id);
 }
 
-/** An earlier release gives no answers and repeats nothing, so `doctor` goes on naming them. */
 async function repeatThere(
   deps: PushDeps,
   to: KnownRegion,

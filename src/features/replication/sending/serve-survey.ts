@@ -123,8 +123,7 @@ export async function serveFetch(
     const versionIds = lackedBy(from.region, secret, known ?? {});
     return [{ offered: offeredAlone(view, secret), wanted: { versionIds, historyAfter } }];
   });
-  const receiver = { to: from.region, featureLevel: request.featureLevel ?? 0 };
-  using batch = await packBatch(call, receiver, {
+  using batch = await packBatch(call, from.region, {
     secrets: found.map(({ offered }) => offered),
     wanted: found.map(({ wanted }) => wanted),
     after: 0,

@@ -3,7 +3,6 @@
 import { hasSameBytes } from "../../../base/bytes.ts";
 import { keyBytes, SecretKey } from "../../../core/crypto/secret-key.ts";
 import type { KnownRegion, SessionKey, SessionKeyHolder } from "../../../generated/record-types.ts";
-import { supports } from "../../../core/machine/feature-level.ts";
 import {
   sessionKeyId,
   trustedSessionKey,
@@ -23,7 +22,6 @@ export async function shareSessionKey(
   to: KnownRegion,
 ): Promise<void> {
   const { group, identity } = call.deps;
-  if (!supports(group.view, "sharedSessions")) return;
   const known = trustedSessionKey({ get: (each, id) => readRecord(group.view, each, id) });
   const recoveries = group.view.forgottenTimes().length;
   if (known?.recoveries === recoveries && names(known, to)) return;

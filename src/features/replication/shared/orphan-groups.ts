@@ -10,7 +10,6 @@ export interface OrphanGroup {
   readonly summary: string;
 }
 
-/** Summarizes each group. A server before 0.7.0 reports no groups, so the result is empty. */
 export function orphanGroups(orphans: readonly OrphanEntry[]): readonly OrphanGroup[] {
   const prefixes = new Set(orphans.flatMap(({ group }) => group ?? []));
   return [...prefixes].map((prefix) => {

@@ -1,18 +1,11 @@
 // How a caller drives SwitchOver, FailOver and FailBack, for the command line and the console.
-import { secretNameIn } from "../../../base/arn.ts";
 import type {
   ConsultedRegion,
-  FailBackRequest,
   StatusResponse,
   TornBatch,
   UncheckedRegion,
 } from "../../../generated/public-contract.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
-
-/** Sends a name as the prefix too, or a release that ignores `name` would move everything. */
-export function moveScope({ prefix, name, dryRun }: FailBackRequest): FailBackRequest {
-  return { prefix: name === undefined ? prefix : secretNameIn(name), name, dryRun };
-}
 
 export const defaultMoveWaitSeconds = 300;
 

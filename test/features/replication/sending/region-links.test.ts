@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { listRegions } from "../../../../src/features/replication/operations/region-handlers.ts";
 import { refuseCall } from "../../../../src/contract/errors/errors.ts";
 import { RegionLinks } from "../../../../src/features/replication/sending/region-links.ts";
 import { RegionUnreachable } from "../../../../src/features/replication/region-wire.ts";
@@ -55,29 +54,6 @@ describe("the links of a region", () => {
   function isCopied(name: string): boolean {
     return fleet.region(there).group.view.secret(name) !== undefined;
   }
-
-  it("send a definition as soon as the other region is upgraded", async () => {
-    const [europe, name] = [fleet.region(there), "dev/.environment"];
-    await america.call("ShareIdentities", { region: there });
-    await europe.call("FollowIdentities", { region: here });
-    await fleet.settle();
-    europe.announceLevel(15);
-    await america.call("CreateSecret", {
-      name,
-      clientRequestToken: versionToken(1),
-      secretString: "{}",
-      tags: [{ key: "holdfast:environment", value: "" }],
-      addReplicaRegions: [{ region: there }],
-    });
-    for (const level of [15, 16]) {
-      europe.announceLevel(level);
-      for (let round = 0; round < 10; round += 1) await look();
-      assert.equal(isCopied(name), level === 16);
-      const list = listRegions({ service: america.service, links });
-      const { regions } = await list({ deps: america.parts }, {});
-      assert.equal(regions?.[0]?.lacksEnvironments, level < 16);
-    }
-  });
 
   it("go on where a node leads again that had lost the lead while one of them waited", async () => {
     fleet.network = () => Promise.reject(new RegionUnreachable("it is away"));
