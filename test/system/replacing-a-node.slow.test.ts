@@ -59,6 +59,6 @@ describe("a region that replaces a lost node", () => {
     await Promise.all([replacing, working]);
 
     await work();
-    assert.match(await holdfast("cluster members"), /n4 +voter/);
+    assert.match(await holdfast("cluster members"), /n4\W+voter/);
   });
 });
