@@ -5,6 +5,7 @@
 // a round has an identity format that only level 19 uses. For all other calls, the level that is
 // stored with the link decides.
 import { describeRefusal, refuseCall } from "../../contract/errors/errors.ts";
+import { oldestFeatureLevel } from "../../contract/feature-levels.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
@@ -19,10 +20,8 @@ import {
   type RegionWire,
 } from "./region-wire.ts";
 
-const lowestLevel = 19;
-
 function isSupported(level: number | null | undefined): boolean {
-  return (level ?? 0) >= lowestLevel;
+  return (level ?? 0) >= oldestFeatureLevel;
 }
 
 /**
@@ -57,11 +56,11 @@ export async function admitCaller(
   offer: LinkRequest<"offer"> | undefined,
 ): Promise<void> {
   const format = offer?.identityFormat ?? 0;
-  if (format > 0) requireCallerLevel(from.region, format < identityFormat ? 0 : lowestLevel);
+  if (format > 0) requireCallerLevel(from.region, format < identityFormat ? 0 : oldestFeatureLevel);
   if (isSupported(from.featureLevel)) return;
   // Only the leader's record is certain to be current, and the caller tries another node otherwise.
   const { call } = await prepareLeaderCall(deps);
-  if (format > 0) await noteFeatureLevel(call, from, lowestLevel);
+  if (format > 0) await noteFeatureLevel(call, from, oldestFeatureLevel);
   requireCallerLevel(from.region, requireKnown(call, from.region).featureLevel);
 }
 
