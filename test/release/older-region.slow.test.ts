@@ -12,6 +12,9 @@ import { ownHost, startNode, type InitializedNode } from "./initialized-node.ts"
 import { primaryRegion, replicaRegion, runCli } from "./observations.ts";
 import { hasReleasedCommit, releasedBuild } from "./released-build.ts";
 
+let released: string;
+let ReleasedClient: typeof HoldfastClient;
+
 /** A region of one node, which can be restarted with another build. */
 class Region {
   readonly name: string;
@@ -80,11 +83,12 @@ class Region {
   }
 
   #connect(): HoldfastClient {
-    return new HoldfastClient(optionsFromEnvironment(this.environment()));
+    // This build's library refuses a server on 0.8.0.
+    const Client = this.#cli === released ? ReleasedClient : HoldfastClient;
+    return new Client(optionsFromEnvironment(this.environment()));
   }
 }
 
-let released: string;
 let primary: Region;
 let standby: Region;
 
@@ -103,7 +107,7 @@ function describePair(title: string, tests: () => void): void {
         console.warn("      not run: the commit of 0.8.0 is missing: git fetch --unshallow");
         this.skip();
       }
-      ({ cli: released } = await releasedBuild("0.8.0"));
+      ({ cli: released, HoldfastClient: ReleasedClient } = await releasedBuild("0.8.0"));
       folder = await temporaryFolder();
       primary = new Region(primaryRegion, folder.path, ownHost(23));
       standby = new Region(replicaRegion, folder.path, ownHost(24));
