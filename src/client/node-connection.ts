@@ -20,7 +20,7 @@ import { isFromHoldfast } from "./call-errors.ts";
 import { placeOf } from "./endpoints.ts";
 import { withRegionCas } from "./region-cas.ts";
 import { findProxyRoute, type ProxyRoute } from "./proxy-route.ts";
-import { oldestServerLevel } from "./server-release.ts";
+import { oldestFeatureLevel } from "../contract/feature-levels.ts";
 
 export interface Trust {
   /** The CA bundle, in PEM. Undefined: the system's CAs. */
@@ -177,7 +177,7 @@ export class NodeConnection {
       // The response's metadata is in the trailers, which arrive last, with the status.
       sent.on("status", (end) => {
         const [level] = end.metadata.get("holdfast-feature-level");
-        if (Number(level) >= oldestServerLevel) this.isSupported = true;
+        if (Number(level) >= oldestFeatureLevel) this.isSupported = true;
         const isOnHold = end.metadata.get("holdfast-on-hold").length > 0;
         const isUnconfirmed = end.metadata.get("holdfast-unconfirmed").length > 0;
         const index = indexIn(end.metadata);

@@ -4,21 +4,20 @@
 //
 // A node of a later release than 0.9.0 names its level in the trailers of every unary call, and
 // never serves a region below that of 0.9.0. For any other node, the client requests its status.
+import { oldestFeatureLevel, upgradeAdvice } from "../contract/feature-levels.ts";
 import type { CallName } from "../contract/operations.ts";
 import type { StatusResponse } from "../generated/public-contract.ts";
 import { HoldfastError, isOutage, isUnauthenticated, type Repeatability } from "./call-errors.ts";
 
-export const oldestServerLevel = 19;
-
 /** A member that has announced no level is new, and says nothing about the region's level. */
 export function isSupported({ releaseFeatureLevel = 0, members }: StatusResponse): boolean {
   const levels = [releaseFeatureLevel, ...members.flatMap(({ featureLevel = [] }) => featureLevel)];
-  return Math.min(...levels) >= oldestServerLevel;
+  return Math.min(...levels) >= oldestFeatureLevel;
 }
 
 export function serverTooOld(endpoint: string): HoldfastError {
   return new HoldfastError(
-    `The region at ${endpoint} has a node that is older than 0.9.0, or is held below feature level ${oldestServerLevel} by maxFeatureLevel. Nothing was changed. Upgrade every node to 0.9.0 first, without that limit, or stop every node and start this release. Until then, keep the client of the server's release.`,
+    `The region at ${endpoint} has a node that is older than 0.9.0, or is held below feature level ${oldestFeatureLevel} by maxFeatureLevel. Nothing was changed. ${upgradeAdvice} Until then, keep the client of the server's release.`,
     { code: "server_too_old", awsType: "UnsupportedServerVersion", requestId: undefined },
   );
 }

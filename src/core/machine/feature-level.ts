@@ -2,7 +2,6 @@
 // it. A node stops on an unknown command, because it must never skip what the others apply.
 import { members } from "../raft/configuration.ts";
 import type { StateView } from "./state-view.ts";
-import { refuseCall } from "../../contract/errors/errors.ts";
 import { oldestFeatureLevel, since } from "../../contract/feature-levels.ts";
 
 /** The highest feature level that this release supports. */
@@ -15,11 +14,6 @@ type MembersView = Pick<StateView, "configuration" | "member">;
 
 export function supports(view: MembersView, feature: keyof typeof since): boolean {
   return featureLevel(view) >= since[feature];
-}
-
-/** Throws `upgrade_under_way`. */
-export function requireSupport(view: MembersView, feature: keyof typeof since): void {
-  if (!supports(view, feature)) throw refuseCall("upgrade_under_way", {});
 }
 
 /**
