@@ -33,7 +33,7 @@ describeConsole("the audit and usage screens", (harness) => {
   });
 
   it("searches the audit log, with its filters in the URL", async () => {
-    const page = await harness.open("/audit?secret=reports/&time=1-hour");
+    const page = await harness.open("/audit?secret=reports/&since=1h");
     const rows = page.getByRole("table", { name: "audit records" }).locator("tbody tr");
     await rows.getByText(markup).waitFor();
     assert.equal(await rows.count(), 5);

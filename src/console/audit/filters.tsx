@@ -14,26 +14,11 @@ import { callNames } from "../../contract/operations.ts";
 import type { RequestOf } from "../api.ts";
 import { useCan } from "../ui/can.ts";
 import { Choice, TextField } from "../ui/fields.tsx";
-import { withQuery } from "../ui/links.ts";
 import { useTypedParameter } from "../ui/search.ts";
 import { TimeField } from "../ui/time-field.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
 
 export const outcomeLabels = { success: "Success", denied: "Denied", error: "Error" } as const;
-
-/** Links of earlier releases have `time`: a period such as `7-day`, or `start/end`. */
-export function withoutPeriod(search: string): string {
-  const parameters = new URLSearchParams(search);
-  const [since = "", end = ""] =
-    parameters
-      .get("time")
-      ?.replace(/^(\d+)-([mhd])[a-z]+$/, "$1$2")
-      .split("/") ?? [];
-  parameters.delete("time");
-  // That end includes its second.
-  const until = new Date(Date.parse(end) + 1000).toJSON() as string | null;
-  return withQuery(`/audit?${parameters.toString()}`, { since, until: until ?? "" });
-}
 
 export function requestOf(search: string, now: number): RequestOf<"SearchAudit"> {
   const parameters = new URLSearchParams(search);

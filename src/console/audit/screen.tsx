@@ -14,7 +14,6 @@ import { isDryRun, warnOfAlias } from "../../contract/audit-search.ts";
 import { csvText } from "../../contract/csv.ts";
 import type { AuditRecord } from "../../generated/public-contract.ts";
 import type { RequestOf, ResponseOf } from "../api.ts";
-import { Redirect } from "../ui/redirect.tsx";
 import { read, usePaged } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { CsvButton } from "../ui/csv-button.tsx";
@@ -28,16 +27,12 @@ import { useDebounced } from "../ui/search.ts";
 import { Empty, WhyLink } from "../ui/states.tsx";
 import { formatTime, plural } from "../ui/time.tsx";
 import "./audit.css";
-import { Filters, outcomeLabels, requestOf, withoutPeriod } from "./filters.tsx";
+import { Filters, outcomeLabels, requestOf } from "./filters.tsx";
 import { useRoutineFilter, type AuditRow } from "./routine.tsx";
 import { Secondary } from "../ui/text.tsx";
 
 export function Screen(): ReactNode {
-  const { search } = useLocation();
   const maySearch = useCan("SearchAudit");
-  if (new URLSearchParams(search).has("time")) {
-    return <Redirect to={withoutPeriod(search)} />;
-  }
   return (
     <PermittedPage title="Audit" if={maySearch} to="search the audit log">
       <Records />
