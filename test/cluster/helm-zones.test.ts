@@ -219,23 +219,22 @@ describe("the Helm chart in a cluster with zones", () => {
     assert.equal(notes.includes("PodTopologyLabelsAdmission"), isOlder);
   });
 
-  it("upgrades a release of the 0.7.0 chart with its values, and passes its image no new flag", async function () {
-    if (!hasReleasedCommit("0.7.0")) this.skip();
-    const archive = join(folder.path, "holdfast-0.7.0.tgz");
-    const tree = `${releases["0.7.0"].commit}:cluster/helm`;
+  it("upgrades a release of the 0.9.0 chart with its values, and passes its image no new flag", async function () {
+    if (!hasReleasedCommit("0.9.0")) this.skip();
+    const archive = join(folder.path, "holdfast-0.9.0.tgz");
+    const tree = `${releases["0.9.0"].commit}:cluster/helm`;
     execFileSync("git", ["archive", "--prefix=holdfast/", "-o", archive, tree], {
       cwd: packageFolder(),
     });
     const release = new Release("upgrade");
     await release.addMachines("a", "a", "a");
-    await release.install("image.tag=0.7.0", archive);
+    await release.install("image.tag=0.9.0", archive);
     const [former] = (await release.readStatefulSet()).spec.template.spec.containers;
 
     await release.helm("upgrade", ["--reuse-values"]);
 
     const [current] = (await release.readStatefulSet()).spec.template.spec.containers;
     assert.deepEqual(current.args, former.args);
-    // That image would stop at an empty HOLDFAST_SITE, and ignores HOLDFAST_ZONE.
     assert.deepEqual(
       current.env?.map(({ name }) => name),
       ["POD_NAME", "POD_IP", "HOLDFAST_ZONE", "HOLDFAST_BOOTSTRAP_UNTIL"],

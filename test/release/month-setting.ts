@@ -49,7 +49,7 @@ let sopsProgram: string;
 /** Adds the hooks that create both regions on 0.5.0, and that end everything. */
 export function setTheScene(): void {
   before(async function () {
-    if (!(["0.5.0", "0.6.0", "0.7.0", "0.8.0"] as const).every(hasReleasedCommit)) {
+    if (!(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"] as const).every(hasReleasedCommit)) {
       console.warn("      not run: a release's commit is missing: git fetch --unshallow");
       this.skip();
     }

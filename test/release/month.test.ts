@@ -41,6 +41,7 @@ import {
   sops,
   tokenFrom,
 } from "./month-setting.ts";
+import { releasedBuild } from "./released-build.ts";
 
 /** A node calls a destination on its own machine only if the configuration lists it. */
 const nearGitHub = { outbound: { syncHosts: ["127.0.0.1"] } };
@@ -51,8 +52,8 @@ describe("a month in a team's life", function () {
   setTheScene();
   describeBeginning();
 
-  chapter("they upgrade from 0.8.0 to the executable, and install it from the server", async () => {
-    company.command = (await builtExecutable()).file;
+  chapter("they upgrade both regions to 0.9.0", async () => {
+    company.command = (await releasedBuild("0.9.0")).cli;
     for (const region of [us, eu]) company.configure(region, nearGitHub);
     await company.upgrade(us);
     await checkProduction();
@@ -61,6 +62,13 @@ describe("a month in a team's life", function () {
     await until("the primary region knows of the standby's upgrade", () =>
       admin("holdfast access provider put github --for-owners").then(Boolean, () => false),
     );
+  });
+
+  chapter("they upgrade to the executable, and install it from the server", async () => {
+    company.command = (await builtExecutable()).file;
+    await company.upgrade(us);
+    await checkProduction();
+    await company.upgrade(eu);
 
     const options = `--ca-file cas.pem --prefix '${company.pathOf("tools")}'`;
     await dana(`curl -fsSL --cacert cas.pem ${publicUrl}/install.sh | sh -s -- ${options}`);

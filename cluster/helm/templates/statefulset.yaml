@@ -111,8 +111,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
-            # Kubernetes copies this label from the machine when it schedules the pod. The zone is a
-            # variable and not a flag, so that an image of an earlier release still starts.
+            # Kubernetes copies this label from the machine when it schedules the pod.
             - name: HOLDFAST_ZONE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - name: HOLDFAST_BOOTSTRAP_UNTIL

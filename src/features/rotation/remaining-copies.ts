@@ -319,9 +319,9 @@ class CopySearch {
       return !sources.user.includes(`${name}#username`);
     }
     if (this.#subject.waitsForAll) return false;
-    // A client up to 0.7.0 runs this search before it replaces the users and passwords in the
-    // rotated secret's folder with references. The search therefore assumes that a user or a
-    // password from that folder will follow rotations, even if it is still literal text.
+    // A login that waits only for the objections of 0.7.0 keeps that release's verdict. It assumes
+    // that a user or a password in the rotated secret's folder will follow rotations, even if it is
+    // still literal text.
     const passwordWillFollow = sources.password.some((location) => this.#isInSameFolder(location));
     const userWillFollow = sources.user.some((location) => {
       const holdsOnlyPassword = this.#occurrences.get(location)?.mentionsUser === false;

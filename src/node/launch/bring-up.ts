@@ -121,7 +121,7 @@ async function until(condition: () => boolean | Promise<boolean>): Promise<void>
   while (!(await condition())) await pause(pollMs);
 }
 
-/** A new leader rejects changes until it has announced its feature level. */
+/** A node that has only just been elected may still reject a change. */
 async function retried<Result>(attempt: () => Promise<Result>): Promise<Result> {
   const end = performance.now() + 6 * proposalMs;
   for (;;) {
