@@ -1,12 +1,11 @@
 // What the fixture of 0.6.0 has: a region with a standby, defined environments, a proposal in each
 // common state, a project of version 3 and an offline copy.
-import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { startNode } from "./initialized-node.ts";
 import { libfaketime } from "./level-15-contents.ts";
 import { primaryRegion, replicaRegion } from "./observations.ts";
-import { observeProject, outputOf, writeProject } from "./project-contents.ts";
+import { observeProject, outputOf } from "./project-contents.ts";
 
 /** The regions and the offline copy store addresses, so no other test listens on these. */
 const places = {
@@ -63,37 +62,6 @@ export class Site {
   async json(line: string, more: Readonly<Record<string, string>> = {}) {
     return JSON.parse(await this.holdfast(`-o json ${line}`, more)) as Record<string, unknown>;
   }
-}
-
-/** Returns what it then observed, with the ID of the proposal that is still pending. */
-export async function writeLevel16(site: Site): Promise<object> {
-  await using node = await site.start("node");
-  await using standby = await site.start("standby");
-  await site.holdfast("login", node.environment());
-  await writeProject(site.project());
-  await site.holdfast("setup cafe --yes");
-  await site.holdfast("env update dev --offline 7d --yes");
-  await site.holdfast("access create user/dana");
-  await site.holdfast("access grant user/dana list cafe/prod/ --with-sources");
-  const invitation = await site.holdfast("region invite --standby");
-  await site.holdfast(`region join ${invitation.trim()} --yes`, standby.environment());
-  const { HOLDFAST_TOKEN = "" } = node.environment();
-  await site.holdfast("login --profile standby", { ...standby.environment(), HOLDFAST_TOKEN });
-  await site.holdfast("login --profile default", node.environment());
-
-  const { Token } = await site.json("access token create user/dana");
-  const dana = { ...node.environment(), HOLDFAST_TOKEN: String(Token) };
-  const propose = async (variable: string): Promise<string> => {
-    const line = `set -e prod ${variable} --propose --reason Release --yes`;
-    const printed = await site.holdfast(line, dana);
-    return /proposal approve (\S+)/.exec(printed)?.[1] ?? assert.fail(printed);
-  };
-  await site.holdfast(`proposal approve ${await propose("MAPS_KEY=approved")}`);
-  await site.holdfast(`proposal reject ${await propose("MAPS_KEY=rejected")} --reason No`);
-  const pending = await propose("MAPS_KEY=pending");
-  await site.holdfast("backup create backup.hfb");
-  const proposals = await site.json("proposal list --all");
-  return { pending, proposals, served: await observeEnvironments(site) };
 }
 
 export async function observeEnvironments(site: Site) {

@@ -17,13 +17,13 @@ const laterBuiltIns = ["oauth-refresh-token"];
 export const primaryRegion = "us-east-1";
 export const replicaRegion = "eu-west-1";
 
-export const scheduledSecret = "app/scheduled";
+const scheduledSecret = "app/scheduled";
 export const dueSecret = "app/due";
 
 /** They rotate on a schedule, so their versions change once the fixture is old enough. */
 const changingSecrets = [scheduledSecret, dueSecret, "db/app"];
 
-export const issuer = "https://jobs.example.com";
+const issuer = "https://jobs.example.com";
 
 /** The credentials of the principals in the fixture of 0.2.0. */
 export interface Credentials {
@@ -185,11 +185,7 @@ export async function observeNodeFiles(cli: string, home: string): Promise<unkno
 }
 
 /** The stopped nodes' data directories and audit files, and the backup. */
-export async function observeFiles(
-  cli: string,
-  home: string,
-  keyFlag = "--unseal-file",
-): Promise<unknown> {
+export async function observeFiles(cli: string, home: string): Promise<unknown> {
   const observed: Record<string, unknown> = {};
   for (const region of [primaryRegion, replicaRegion]) {
     const { dataDir } = nodePlaces(home, region, `${region}-n1`);
@@ -200,7 +196,7 @@ export async function observeFiles(
   }
   const audit = `${nodePlaces(home, primaryRegion, `${primaryRegion}-n1`).dataDir}-audit`;
   observed["search"] = await runCli(cli, ["audit", "search", audit, "--action", "CreateSecret"]);
-  const key = [keyFlag, regionPlaces(home, primaryRegion).rootKey];
+  const key = ["--unseal-file", regionPlaces(home, primaryRegion).rootKey];
   observed["backup"] = await runCli(cli, ["backup", "verify", join(home, "backup.hfb"), ...key]);
   return observed;
 }

@@ -53,10 +53,6 @@ export async function releasedBuild(version: Version): Promise<ReleasedBuild> {
       stdio: "pipe",
     });
   });
-  return buildIn(folder);
-}
-
-export async function buildIn(folder: string): Promise<ReleasedBuild> {
   const load = async (path: string): Promise<ReleasedBuild> =>
     (await importFromCheckout(folder, path)) as ReleasedBuild;
   return {

@@ -158,9 +158,7 @@ function upgradeFrom(version: Version): void {
     await old("key create --alias alias/by-cli");
     await old("access create user/by-cli");
     await old(`backup create ${home.path}/backup`);
-    await Promise.all(
-      ["cluster members", "region status", "audit heads"].map(old),
-    );
+    await Promise.all(["cluster members", "region status", "audit heads"].map(old));
     assert.match(JSON.stringify(await old("secret get by-cli")), /engine-strict/);
 
     for (const words of [

@@ -2,7 +2,7 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { HoldfastClient } from "../../src/client/client.ts";
-import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
+import { ScriptedProvider } from "../support/scripted-provider.ts";
 import { asJson, observeNodeFiles, runCli, verifyOffline } from "./observations.ts";
 
 type Environment = Readonly<Record<string, string>>;
@@ -62,38 +62,6 @@ export async function signIn(team: Team, name: Member): Promise<HoldfastClient> 
   const token = { sub: `00u-${name}`, email: `${name}@example.com`, groups: groupsOf[name] };
   const HOLDFAST_TOKEN = await team.provider.signIn(team.environment, { token });
   return team.clientOf({ ...team.environment, HOLDFAST_TOKEN });
-}
-
-export async function writeTeam(
-  team: Team,
-  cli: (words: string) => Promise<unknown>,
-  providerFlags = "--sso",
-): Promise<void> {
-  for (const name of secrets) await cli(`secret create ${name} --value=${name}`);
-  for (const line of [
-    `provider put company --issuer ${team.provider.issuer} --audience ${audience} ${providerFlags}`,
-    "grant company:person/Addressed@example.com read own/",
-    "grant company:person/00u-subject read own/ --for 7d",
-    "grant company:person/left-by-address@example.com read own/",
-    "grant company:group/developers write shop/dev/",
-    "approval set shop/prod/ --level read --approvers company:person/lead@example.com" +
-      " --requesters company:group/developers --break-glass company:group/on-call",
-  ]) {
-    await cli(`access ${line}`);
-  }
-  const request = async (name: Member, more = {}): Promise<string> => {
-    using client = await signIn(team, name);
-    const wanted = { prefix: "shop/prod/", level: "read", durationSeconds: 3_600, reason: name };
-    return (await client.requestAccess({ ...wanted, ...more })).request?.id ?? "";
-  };
-  using lead = await signIn(team, "lead");
-  for (const name of ["approved", "left-by-address", "left-by-subject"] as const) {
-    await lead.approveAccessRequest({ id: await request(name) });
-  }
-  await request("pending");
-  await request("breaker", { breakGlass: true });
-  await cli("access offboard company:person/left-by-address@example.com");
-  await cli("access offboard company:person/00u-left-by-subject");
 }
 
 export async function readableBy(team: Team, name: Member): Promise<readonly string[]> {
