@@ -16,9 +16,7 @@ const times = JSON.parse(readFileSync("test/times.json", "utf8"));
 
 /** @type {(prefixes: string[], path: string) => boolean} */
 const isIn = (prefixes, path) => prefixes.some((prefix) => path.startsWith(`test/${prefix}`));
-const isSlow = (/** @type {string} */ path) =>
-  path.endsWith(".slow.test.ts") ||
-  isIn([...suites.everyLanding, ...Object.keys(suites.slow)], path);
+const isSlow = (/** @type {string} */ path) => path.endsWith(".slow.test.ts");
 const secondsOf = (/** @type {string} */ path) => times[path] ?? assumedSeconds;
 const isOfEveryLanding = (/** @type {string} */ path) =>
   isIn(suites.everyLanding, path) || !isIn(Object.keys(suites.slow), path);

@@ -1,4 +1,5 @@
-// The commands of a standby, against scripted responses. standby-setup.test.ts uses real nodes.
+// The commands of a standby, against scripted responses. standby-setup.slow.test.ts uses real
+// nodes.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { encodeToken, standbyMark } from "../../src/contract/peering-token.ts";

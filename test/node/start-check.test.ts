@@ -1,5 +1,5 @@
-// One running node, whose files each test breaks and then puts back. restart-oracle.test.ts shows
-// that each of these changes does ruin a restart.
+// One running node, whose files each test breaks and then puts back. restart-oracle.slow.test.ts
+// shows that each of these changes does ruin a restart.
 import assert from "node:assert/strict";
 import { chmodSync, existsSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-// The database of month.test.ts, whose password is rotated.
+// The database of month.slow.test.ts, whose password is rotated.
 import assert from "node:assert/strict";
 import { Client } from "pg";
 import type { PostgresServer } from "../support/postgres-server.ts";

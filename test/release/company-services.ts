@@ -1,4 +1,4 @@
-// The three services of month.test.ts, and the check that each gets its variables.
+// The three services of month.slow.test.ts, and the check that each gets its variables.
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { HoldfastClient } from "../../src/client/client.ts";

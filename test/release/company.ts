@@ -1,4 +1,4 @@
-// The setting of month.test.ts: two regions behind one address, an identity provider, a CI
+// The setting of month.slow.test.ts: two regions behind one address, an identity provider, a CI
 // platform, and a shell for each person.
 import assert from "node:assert/strict";
 import { once } from "node:events";

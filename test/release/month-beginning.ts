@@ -1,4 +1,5 @@
-// The first chapters of month.test.ts, in which the team runs the releases from 0.5.0 to 0.8.0.
+// The first chapters of month.slow.test.ts, in which the team runs the releases from 0.5.0 to
+// 0.8.0.
 import { audience } from "../support/scripted-provider.ts";
 import { until } from "../support/waiting.ts";
 import { eu, us, type Shell } from "./company.ts";

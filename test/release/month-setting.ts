@@ -1,4 +1,5 @@
-// The people and the programs of month.test.ts, and the check that follows each of its chapters.
+// The people and the programs of month.slow.test.ts, and the check that follows each of its
+// chapters.
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { after, before, it } from "mocha";

@@ -1,4 +1,4 @@
-// One seed of each kind of run. long-core-simulation.test.ts has many.
+// One seed of each kind of run. long-core-simulation.slow.test.ts has many.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { CoreSimulation } from "./core-simulation.ts";

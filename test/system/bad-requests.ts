@@ -1,6 +1,6 @@
 // Requests that a region refuses, and the exception each is refused with; and requests that are as
-// large as they may be. State is what `prepare` in bad-input.test.ts made. Limits and types are
-// those of the service model and of the recordings of AWS.
+// large as they may be. State is what `prepare` in bad-input.slow.test.ts made. Limits and types
+// are those of the service model and of the recordings of AWS.
 import { token, type AwsRequest } from "./aws-names.ts";
 
 export interface RefusedRequest {

@@ -1,5 +1,5 @@
 // A webhook on three real nodes, created from the command line, while the leader is killed.
-// Starting a region costs more than these tests, so they run on that of monitoring.test.ts.
+// Starting a region costs more than these tests, so they run on that of monitoring.slow.test.ts.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// A new command fails here until uses.ts has it. every-command.test.ts runs the uses.
+// A new command fails here until uses.ts has it. every-command.slow.test.ts runs the uses.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { listedCommands } from "../../../src/cli/core/command.ts";

@@ -190,7 +190,8 @@ describe("a health check without its evidence", () => {
       leader: regionRows,
       readiness: readinessRows,
       node: { ...nodeRows, ...commandRows },
-      // The last two are tested below. `commandRows` start processes, so drills.test.ts runs them.
+      // The last two are tested below. `commandRows` start processes, so drills.slow.test.ts runs
+      // them.
       client: { ...commandRows, environments: true, shares: true },
     };
 

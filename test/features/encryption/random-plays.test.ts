@@ -1,4 +1,4 @@
-// One seed of each play with keys. many-plays.test.ts has further seeds.
+// One seed of each play with keys. many-plays.slow.test.ts has further seeds.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { playWithKeys } from "./key-play.ts";

@@ -1,4 +1,4 @@
-// install.sh with a stand-in for curl. script.test.ts runs it against a real node.
+// install.sh with a stand-in for curl. script.slow.test.ts runs it against a real node.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { hash } from "node:crypto";

@@ -1,4 +1,4 @@
-// The script's check of Node.js, which needs only `sh`. script.test.ts runs the whole script.
+// The script's check of Node.js, which needs only `sh`. script.slow.test.ts runs the whole script.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 // An identity provider `company`, whose people sign in with the code that a node uses once it has
-// verified the provider's token. test/features/sign-in/providers.test.ts covers what comes before
-// that.
+// verified the provider's token. test/features/sign-in/providers.slow.test.ts covers what comes
+// before that.
 import assert from "node:assert/strict";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { claimsIn } from "../../../src/core/api/auth/oidc.ts";

@@ -252,7 +252,7 @@ export const builders: Record<StateKind, string | ((app: Application) => Promise
   },
   syncStates: "It ends with its sync.",
   rules: "It needs a second region. See regions.test.ts.",
-  leases: "It needs a database. See leased.test.ts.",
+  leases: "It needs a database. See leased.slow.test.ts.",
   batches: "It ends with its secrets.",
   history: "It ends with its secrets.",
   people: "It names no folder.",

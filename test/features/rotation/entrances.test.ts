@@ -31,13 +31,16 @@ const starting = publicOperationNames.filter((name) => {
 /** The tests below run `commands`. Any other caller has a test of that title in that file. */
 type Caller = { commands: readonly string[] } | { file: string; title: string };
 
-const inConsole = (title: string): Caller => ({ file: "test/console/rotation.test.ts", title });
+const inConsole = (title: string): Caller => ({
+  file: "test/console/rotation.slow.test.ts",
+  title,
+});
 
 const callers: Partial<Record<PublicOperationName, Record<string, Caller>>> = {
   RotateSecret: {
     "src/cli/commands/rotate.ts": { commands: ["secret rotate"] },
     "src/cli/environment/rotation-setup.ts": {
-      file: "test/cli/environment/rotation-oracle/later.test.ts",
+      file: "test/cli/environment/rotation-oracle/later.slow.test.ts",
       title: "wait exactly while there is an objection",
     },
     "src/console/environment/rotate.tsx": inConsole(

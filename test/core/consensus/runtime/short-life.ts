@@ -1,4 +1,5 @@
-// A process whose only node starts and stops again: raft-node.test.ts sees whether it then ends.
+// A process whose only node starts and stops again: raft-node.slow.test.ts sees whether it then
+// ends.
 import { RunningRegion, soon } from "../running-region.ts";
 
 await using region = await RunningRegion.start(["n1"]);

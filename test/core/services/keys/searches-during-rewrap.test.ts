@@ -1,4 +1,4 @@
-// One seed. many-rewraps.test.ts has further seeds.
+// One seed. many-rewraps.slow.test.ts has further seeds.
 import { describeSearchesDuringRewrap } from "./searches-during-rewrap.ts";
 
 describeSearchesDuringRewrap(1);

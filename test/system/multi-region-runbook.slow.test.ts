@@ -30,9 +30,9 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
 
   const home = mkdtempSync(join(tmpdir(), "holdfast-runbook-"));
   const commands = runbookCommands();
-  // pod-through-disaster.test.ts runs it.
+  // pod-through-disaster.slow.test.ts runs it.
   commands.delete("Rebuild a region");
-  // lost-region.test.ts runs it.
+  // lost-region.slow.test.ts runs it.
   commands.delete("Replace a lost region");
   const rounds: Round[] = [];
   const cleanups: (() => unknown)[] = [];

@@ -1,6 +1,6 @@
 // The shipped alert rules under `promtool test rules`. Each case gives a history of metrics, and
-// lists every alert that fires at its end. test/system/monitoring.test.ts checks that real nodes
-// have the metrics and labels which these histories use.
+// lists every alert that fires at its end. test/system/monitoring.slow.test.ts checks that real
+// nodes have the metrics and labels which these histories use.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";

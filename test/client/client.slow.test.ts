@@ -54,7 +54,7 @@ describe("HoldfastClient", () => {
     });
     using client = clientOf([region]);
     const methods = Object.getOwnPropertyNames(HoldfastClient.prototype).filter(
-      // Streams are tested by themselves: test/cli/backup.test.ts, test/client/watch.test.ts.
+      // Streams are tested by themselves: test/cli/backup.test.ts, test/client/watch.slow.test.ts.
       (name) =>
         !["constructor", "close", "clusterStatus", "status", "createBackup", "watch"].includes(
           name,

@@ -1,4 +1,4 @@
-// A few teams. many-teams.test.ts runs more in the second tier.
+// A few teams. many-teams.slow.test.ts runs more in the second tier.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { startDevNode } from "../../cli/dev-node.ts";

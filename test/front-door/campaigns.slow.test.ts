@@ -1,4 +1,4 @@
-// Each campaign once, at its smallest size. help.test.ts shows that npm starts each of them.
+// Each campaign once, at its smallest size. help.slow.test.ts shows that npm starts each of them.
 import assert from "node:assert/strict";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";

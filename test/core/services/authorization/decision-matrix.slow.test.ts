@@ -1,5 +1,5 @@
 // Every operation that callers have, asked by every kind of caller, with the decision that is
-// expected. Who does not come this far is asked in api/callers.test.ts.
+// expected. Who does not come this far is asked in api/callers.slow.test.ts.
 import assert from "node:assert/strict";
 import { before, describe, it } from "mocha";
 import type { Principal } from "../../../../src/core/access/principal.ts";
@@ -22,10 +22,10 @@ import { addUser, callOn, changeUser } from "../access/known-user.ts";
 import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 const givingRights = "holdfast:PutPolicy";
-/** For the holder of an OIDC token alone: see transport/https/web-identity.test.ts. */
+/** For the holder of an OIDC token alone: see transport/https/web-identity.slow.test.ts. */
 const exchange = "AssumeRoleWithWebIdentity";
 
-// The tests of replication/ and api/callers.test.ts cover the others.
+// The tests of replication/ and api/callers.slow.test.ts cover the others.
 const operations = publicOperationNames.filter(
   (name) => rows[name].service !== "Regions" && name !== "RecreateSecret" && name !== exchange,
 );

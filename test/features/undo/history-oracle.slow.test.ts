@@ -1,4 +1,4 @@
-// One seed of the history's oracle. history-search.test.ts runs more.
+// One seed of the history's oracle. history-search.slow.test.ts runs more.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { startDevNode } from "../../cli/dev-node.ts";

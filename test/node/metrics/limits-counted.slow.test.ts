@@ -218,7 +218,7 @@ function proposed(limits: ProposalLimits, sizeBytes = 1): Cause {
 /** The end of a test waits for handshakes that never end. */
 const handshakeMs = 100;
 
-/** Only another node runs into it: peer-attacks.test.ts does. */
+/** Only another node runs into it: peer-attacks.slow.test.ts does. */
 const ofPeers = "peer_message_bytes";
 /** These are counted in test/features/installer/limits.test.ts. */
 const ofInstaller = [

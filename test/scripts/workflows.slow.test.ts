@@ -19,10 +19,10 @@ const files = readdirSync(folder).map((name) => join(folder, name));
 const callers: Readonly<Record<string, readonly [file: string, call: RegExp]>> = {
   // This script is what runs the tests.
   ".ci/run": [".ci/run", /^npm test /m],
-  ".ci/audit": ["test/scripts/audit.test.ts", /"\.ci\/audit"/],
+  ".ci/audit": ["test/scripts/audit.slow.test.ts", /"\.ci\/audit"/],
   "npm pack": ["test/support/installed-package.ts", /npm\(checkout, \["pack"/],
   "npm run package": ["test/support/built-executable.ts", /"npm", \["run", "package"/],
-  "docker build": ["test/cluster/container-image.test.ts", /"cluster\/container"/],
+  "docker build": ["test/cluster/container-image.slow.test.ts", /"cluster\/container"/],
 };
 
 function findScripts(file: string): string[] {

@@ -1,5 +1,5 @@
 // install.sh in real shells, against a real node, through a balancer that can damage a download.
-// The executables are small scripts here; stranger.test.ts installs the real one.
+// The executables are small scripts here; stranger.slow.test.ts installs the real one.
 import assert from "node:assert/strict";
 import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-// The seeds that have ever failed. long-simulation.test.ts runs others.
+// The seeds that have ever failed. long-simulation.slow.test.ts runs others.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { assertSimulated } from "./assert-simulated.ts";

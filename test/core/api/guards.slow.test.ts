@@ -1,6 +1,6 @@
 // Walks every operation through every transport, and checks which guards ran and in which order.
 // The transports, the pipeline and the dispatcher are real; the guards' dependencies keep a trace.
-// callers.test.ts checks what a whole node decides.
+// callers.slow.test.ts checks what a whole node decides.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { SingleSignOn } from "../../../src/features/sign-in/single-sign-on.ts";

@@ -1,4 +1,4 @@
-// One seed of each campaign. random-plays.test.ts and oracle/oracle.test.ts run many.
+// One seed of each campaign. random-plays.slow.test.ts and oracle/oracle.slow.test.ts run many.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";

@@ -84,7 +84,7 @@ describe("a fresh clone", () => {
   }
 
   it("has a README with the installer and the two commands first, and none that these tests leave out", () => {
-    // test/features/installer/stranger.test.ts runs these two.
+    // test/features/installer/stranger.slow.test.ts runs these two.
     const line = installLines("https://secrets.example.com");
     assert.deepEqual(linesOf(installer), [...line, "holdfast login"]);
     assert.deepEqual(linesOf(twoCommands), ["npm start", "npm test"]);

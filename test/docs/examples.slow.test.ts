@@ -1,5 +1,5 @@
 // The `console` blocks of the manual, typed into a shell as a reader would, against the node that
-// the README's quick start runs. ../front-door/readme.test.ts types the README itself.
+// the README's quick start runs. ../front-door/readme.slow.test.ts types the README itself.
 import assert from "node:assert/strict";
 import { spawn, type ChildProcessByStdio } from "node:child_process";
 import { once } from "node:events";

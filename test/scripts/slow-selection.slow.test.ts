@@ -69,10 +69,10 @@ describe("the selection of the second tier", () => {
     const { always } = select(files, { position: 1, changes: everything });
 
     assert.deepEqual(pathsOf(always).sort(), [
-      "test/front-door/readme.test.ts",
-      "test/release/fixture-with-standby.test.ts",
-      "test/release/fixture.test.ts",
-      `test/release/from-${latest}.test.ts`,
+      "test/front-door/readme.slow.test.ts",
+      "test/release/fixture-with-standby.slow.test.ts",
+      "test/release/fixture.slow.test.ts",
+      `test/release/from-${latest}.slow.test.ts`,
     ]);
   });
 
@@ -81,7 +81,7 @@ describe("the selection of the second tier", () => {
     for (const position of positions(1_000)) {
       const { changed } = select(files, { position, changes });
 
-      assert.equal(changed[0]?.path, "test/system/audit-shipping.test.ts");
+      assert.equal(changed[0]?.path, "test/system/audit-shipping.slow.test.ts");
     }
   });
 });
@@ -90,13 +90,15 @@ describe("a file of the second tier", () => {
   const filesOf = (path: string) => pathsOf(belongingTo([path], files)).sort();
 
   it("belongs to itself, its helpers, its pages of the manual and its listed sources", () => {
-    const proxy = ["test/system/proxy.test.ts"];
+    const proxy = ["test/system/proxy.slow.test.ts"];
 
-    assert.deepEqual(filesOf("test/system/proxy.test.ts"), proxy);
-    assert.deepEqual(filesOf("docs/operate/sites.md"), ["test/system/three-sites.test.ts"]);
+    assert.deepEqual(filesOf("test/system/proxy.slow.test.ts"), proxy);
+    assert.deepEqual(filesOf("docs/operate/sites.md"), ["test/system/three-sites.slow.test.ts"]);
     assert.deepEqual(filesOf("cluster/proxies/nginx.conf"), proxy);
     // Through rolling-upgrade.ts.
-    assert.ok(filesOf("test/release/observations.ts").includes("test/release/from-0.9.0.test.ts"));
+    assert.ok(
+      filesOf("test/release/observations.ts").includes("test/release/from-0.9.0.slow.test.ts"),
+    );
     assert.deepEqual(filesOf("LICENSE"), []);
   });
 });

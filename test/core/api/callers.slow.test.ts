@@ -1,7 +1,7 @@
 // Every method of every public service, and every AWS operation, asked over the wires of a real
 // node by every kind of caller: those who do not prove who they are, those who do, and everybody
 // while the node is sealed. More of what policies decide is asked of the dispatcher in
-// services/authorization/decision-matrix.test.ts.
+// services/authorization/decision-matrix.slow.test.ts.
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

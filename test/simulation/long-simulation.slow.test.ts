@@ -1,4 +1,4 @@
-// A fixed budget of seeds beyond those of known-seeds.test.ts.
+// A fixed budget of seeds beyond those of known-seeds.slow.test.ts.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { assertSimulated } from "./assert-simulated.ts";

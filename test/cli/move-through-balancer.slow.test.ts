@@ -1,5 +1,5 @@
 // A planned move whose load balancer follows it after the first request, against scripted
-// responses. test/system/haproxy.test.ts uses the real HAProxy.
+// responses. test/system/haproxy.slow.test.ts uses the real HAProxy.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { refuseCall } from "../../src/contract/errors/errors.ts";

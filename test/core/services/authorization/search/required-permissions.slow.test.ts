@@ -339,7 +339,8 @@ describe("the permissions that an operation requires", () => {
     const rows = rowsFor(one, two, region.ciphertexts[0]);
     const faults = [];
     for (const name of publicOperationNames) {
-      // Only the holder of an OIDC token can call it: see transport/https/web-identity.test.ts.
+      // Only the holder of an OIDC token can call it: see
+      // transport/https/web-identity.slow.test.ts.
       if (askedActions[name][1] === "web identity") continue;
       for (const row of rows[name] ?? [{}]) {
         const call = { name, request: { ...ordinaryRequest(region, name), ...row.with } };
