@@ -5,7 +5,7 @@
 //
 // The methods, their routing and their retries are derived from the table of operations.
 import { uncapitalize } from "../base/text.ts";
-import { callNames, operations, type CallName, type StreamName } from "../contract/operations.ts";
+import { callNames, operations, type CallName } from "../contract/operations.ts";
 import type {
   CreateBackupResponse,
   OperationMethods,
@@ -83,12 +83,7 @@ export interface ClientOptions extends RegionAccess {
   readonly onContact?: (() => void) | undefined;
 }
 
-type UnaryName = Exclude<CallName, StreamName>;
-type MethodOf<Name extends UnaryName> = OperationMethods[Uncapitalize<Name>];
-/** The request of an operation, such as `RequestTo<"CreateSecret">`. */
-export type RequestTo<Name extends UnaryName> = NonNullable<Parameters<MethodOf<Name>>[0]>;
-/** The response of an operation. */
-export type ReplyFrom<Name extends UnaryName> = Awaited<ReturnType<MethodOf<Name>>>;
+export type { ReplyFrom, RequestTo } from "../contract/api-client.ts";
 
 /** The request fields that decide whether a call can be retried. */
 interface Retriable {

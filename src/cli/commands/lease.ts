@@ -12,6 +12,7 @@ import { seconds } from "../core/time.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { writeSecret } from "./write-secret.ts";
 import { yesOption } from "../core/input.ts";
+import { callInRegion } from "../../contract/api-client.ts";
 
 interface Settings {
   readonly superuser?: string;
@@ -254,7 +255,6 @@ async function loginsElsewhere(
   who: string,
   handled: readonly string[],
 ): Promise<string[]> {
-  const { callInRegion } = await import("../../features/incidents/shared/inquiry.ts");
   const { regions = [], identityRegions = [] } = (await unlessDenied(client.listRegions({}))) ?? {};
   const others = regions.filter(
     ({ region = "", clusterId }) => clusterId && identityRegions.includes(region),

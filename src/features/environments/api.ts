@@ -54,6 +54,7 @@ export {
   type Variable,
   type VariableOrigin,
 } from "./shared/variables.ts";
+export { oldPasswordWarning } from "./shared/visible-syncs.ts";
 export { ownFolder, type Snapshot, type Target } from "./snapshot.ts";
 export { isDescribable, findVersionId, SourceCache, Sources, type Version } from "./sources.ts";
 export { deriveVersion } from "./version.ts";

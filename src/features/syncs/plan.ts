@@ -18,7 +18,8 @@ import { explainStop, needsAdoption } from "./explain.ts";
 import type { Address, Opener } from "./opener.ts";
 import { toLedgerId, toSituation, type Opened } from "./pass.ts";
 import { readSource, type Source } from "./read-copies.ts";
-import { listNames, oldPasswordWarning } from "./shared/words.ts";
+import { listNames } from "./shared/words.ts";
+import { oldPasswordWarning } from "../environments/api.ts";
 
 export type Plan = NonNullable<ResponseOf<"CreateSync">["plan"]>;
 

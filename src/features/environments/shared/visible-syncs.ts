@@ -5,6 +5,9 @@ import { ignoreErrorCodes } from "./read-definitions.ts";
 
 export type SyncClient = Pick<OperationMethods, "listSyncs">;
 
+export const oldPasswordWarning =
+  "A running program keeps the old password until it is deployed again, and a rotation does not wait for that.";
+
 export async function listVisibleSyncs(
   client: SyncClient,
   filter: { readonly prefix: string } | { readonly secret: string },

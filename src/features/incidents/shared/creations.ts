@@ -10,7 +10,8 @@ import {
   valueReads,
   valueWrites,
 } from "../../../contract/audit-activity.ts";
-import { codeOf, nearestRegion, type Inquiry, type RegionActivity, type Row } from "./inquiry.ts";
+import { nearestRegion, type Inquiry, type RegionActivity, type Row } from "./inquiry.ts";
+import { codeOf } from "../../../contract/api-client.ts";
 import { commandLine } from "../../../contract/commands/remedy.ts";
 import type { RoleSessions } from "./role-sessions.ts";
 

@@ -6,8 +6,12 @@
 // An inquiry records whatever it could not check as a "gap", so that no report looks complete when
 // it is not. If `eu-west-1` is down, for example, the report has the results of the other regions,
 // and a gap that names `eu-west-1`.
-import { withAllLists } from "../../../base/message-shape.ts";
-import { messageShapes, type OperationMethods } from "../../../generated/public-contract.ts";
+import {
+  callInRegion,
+  codeOf,
+  type ReplyFrom,
+  type RequestTo,
+} from "../../../contract/api-client.ts";
 import type { PublicOperationName } from "../../../contract/operations.ts";
 import type { Verdict } from "../../../contract/verdict.ts";
 import {
@@ -21,10 +25,6 @@ import type { Acceptance } from "./acceptance.ts";
 import { Coverage } from "./coverage.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 import type { Checklist } from "./checklist.ts";
-
-type Method<Name extends PublicOperationName> = OperationMethods[Uncapitalize<Name>];
-type Request<Name extends PublicOperationName> = NonNullable<Parameters<Method<Name>>[0]>;
-export type Response<Name extends PublicOperationName> = Awaited<ReturnType<Method<Name>>>;
 
 /** Pass this in place of a region's name to call the nearest region, whose name may be unknown. */
 export const nearestRegion = "";
@@ -108,11 +108,11 @@ export class Inquiry {
   async call<Name extends PublicOperationName>(
     region: string,
     operation: Name,
-    request: Request<Name>,
-  ): Promise<Response<Name>> {
+    request: RequestTo<Name>,
+  ): Promise<ReplyFrom<Name>> {
     for (let attempt = 1; ; attempt += 1) {
       try {
-        return (await this.#send(region, operation, request)) as Response<Name>;
+        return (await this.#send(region, operation, request)) as ReplyFrom<Name>;
       } catch (error) {
         if (codeOf(error) !== "rate_exceeded" || attempt === rateLimitRetries.attempts) throw error;
         await pause(rateLimitRetries.stepMs * attempt);
@@ -162,7 +162,7 @@ export class Inquiry {
   }
 
   /** Returns the matching activity in the audit logs of all nodes and regions, oldest first. */
-  async activities(request: Request<"SummarizeAudit">): Promise<readonly RegionActivity[]> {
+  async activities(request: RequestTo<"SummarizeAudit">): Promise<readonly RegionActivity[]> {
     const rows = new Map<string, RegionActivity>();
     // The operator may also supply an archive, which holds uploaded copies of the audit logs. The
     // responses fill in this query for it: `filter` selects the records, and `counted` says how far
@@ -210,7 +210,7 @@ export class Inquiry {
       return response;
     }
     const send = (relayed: object) =>
-      call("CallRegion", relayed as never) as Promise<Response<"CallRegion">>;
+      call("CallRegion", relayed as never) as Promise<ReplyFrom<"CallRegion">>;
     return callInRegion(send, region, operation, request as never);
   }
 
@@ -240,7 +240,7 @@ export class Inquiry {
     }
   }
 
-  #notePage(region: string, page: Response<"SummarizeAudit">): void {
+  #notePage(region: string, page: ReplyFrom<"SummarizeAudit">): void {
     for (const { message = "" } of page.missingNodes) this.problems.add(`${region}: ${message}`);
     // An entry of `missingRecords` has a `region` only if it concerns a region that is no longer
     // linked. With `localOnly`, the report covers no other region, so such an entry is not a gap.
@@ -268,32 +268,4 @@ function mergeActivity(
   row.count += activity.count ?? 0;
   row.lastDate = Math.max(row.lastDate, activity.lastDate ?? 0);
   rows.set(key, row);
-}
-
-/** Returns the error code of a failed call, or undefined if the error has no code. */
-export function codeOf(error: unknown): string | undefined {
-  const code = error instanceof Error && "code" in error ? error.code : undefined;
-  return typeof code === "string" ? code : undefined;
-}
-
-export function* batchesOf<Item>(items: readonly Item[], size: number): Generator<readonly Item[]> {
-  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
-}
-
-/**
- * Relays a call to another region. The relayed JSON may lack empty lists, which this
- * adds. Use it for every relayed call.
- */
-export async function callInRegion<Name extends PublicOperationName>(
-  send: (relayed: Request<"CallRegion">) => Promise<Response<"CallRegion">>,
-  region: string,
-  operation: Name,
-  request: Request<Name>,
-): Promise<Response<Name>> {
-  const { response = "{}" } = await send({ region, operation, request: JSON.stringify(request) });
-  return withAllLists(
-    messageShapes,
-    `${operation}Response`,
-    JSON.parse(response) as object,
-  ) as Response<Name>;
 }

@@ -3,7 +3,8 @@
 import { decryptions, encryptions } from "../../../contract/audit-activity.ts";
 import type { KnownItem } from "./checklist.ts";
 import { isoTime } from "./coverage.ts";
-import { codeOf, nearestRegion, type Inquiry, type RegionActivity } from "./inquiry.ts";
+import { nearestRegion, type Inquiry, type RegionActivity } from "./inquiry.ts";
+import { codeOf } from "../../../contract/api-client.ts";
 
 /** The rows of keys have this in place of an environment. */
 export const keysGroup = "data that keys encrypt";

@@ -21,7 +21,8 @@ import {
   valueWrites,
 } from "../../../contract/audit-activity.ts";
 import { formatNames, partDigest } from "./credentials.ts";
-import { batchesOf, type Inquiry, type RegionActivity } from "./inquiry.ts";
+import type { Inquiry, RegionActivity } from "./inquiry.ts";
+import { batchesOf } from "../../../base/batches.ts";
 
 /**
  * Describes a version that the leaver has seen. References need not be followed here, because

@@ -14,13 +14,13 @@ import { includePlainAdvice, leftOutNote } from "../../../contract/sensitive.ts"
 import { Acceptance, acceptedPerCall } from "./acceptance.ts";
 import { exposedStates } from "../../../contract/audit-activity.ts";
 import {
-  codeOf,
   nearestRegion,
   type Inquiry,
   type RegionActivity,
   type Report,
   type Row,
 } from "./inquiry.ts";
+import { codeOf } from "../../../contract/api-client.ts";
 import { groupByCredential } from "./credentials.ts";
 import {
   findKnownValues,

@@ -3,13 +3,13 @@
 // respond, the report says so, so that a partial result never looks complete.
 import { listVisibleSyncs, type SyncClient } from "../../environments/shared/visible-syncs.ts";
 import {
-  batchesOf,
   nearestRegion,
   type Inquiry,
   type RegionActivity,
   type Report,
   type Row,
 } from "./inquiry.ts";
+import { batchesOf } from "../../../base/batches.ts";
 import { isoTime } from "./coverage.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { csvText } from "../../../contract/csv.ts";

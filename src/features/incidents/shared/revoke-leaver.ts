@@ -10,14 +10,9 @@
 // says what could not be done or checked, and marks the report as incomplete.
 import type { Holding, LeftRotation } from "../../../generated/public-contract.ts";
 import { Acceptance, acceptedPerCall } from "./acceptance.ts";
-import {
-  nearestRegion,
-  pause,
-  type Inquiry,
-  type Response,
-  type Row,
-  batchesOf,
-} from "./inquiry.ts";
+import { nearestRegion, pause, type Inquiry, type Row } from "./inquiry.ts";
+import { batchesOf } from "../../../base/batches.ts";
+import type { ReplyFrom } from "../../../contract/api-client.ts";
 import type { Configured } from "./creations.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
@@ -122,7 +117,7 @@ export async function revoke(
 function mergeResponse(
   found: RevocationResult,
   Region: string,
-  response: Response<"Offboard">,
+  response: ReplyFrom<"Offboard">,
 ): void {
   for (const { kind: Kind = "", name: Name = "" } of response.revoked) {
     const key = `${Kind} ${Name}`;
@@ -145,7 +140,7 @@ function mergeResponse(
 function noteConfigured(
   { byRegion, partial, takenOver }: Configured,
   region: string,
-  { rotations, hasAllRotations, leasedByOthers }: Response<"Offboard">,
+  { rotations, hasAllRotations, leasedByOthers }: ReplyFrom<"Offboard">,
 ): void {
   const listed = byRegion.get(region) ?? new Map<string, LeftRotation>();
   for (const each of rotations) listed.set(each.name ?? "", each);
@@ -157,7 +152,7 @@ function noteConfigured(
 function noteLogins(
   { logins }: RevocationResult,
   Region: string,
-  { leasedSecrets }: Response<"Offboard">,
+  { leasedSecrets }: ReplyFrom<"Offboard">,
 ): void {
   const Knows = "a leased login that still works";
   for (const [at, { name = "", command = "" }] of leasedSecrets.entries()) {
@@ -193,7 +188,7 @@ function reportGaps(
   { problems }: Inquiry,
   region: string,
   request: RevokeRequest,
-  response: Response<"Offboard">,
+  response: ReplyFrom<"Offboard">,
 ): void {
   if (!request.dryRun) {
     for (const each of response.remaining) {

@@ -11,7 +11,8 @@
 import type { AuditRecord } from "../../../generated/public-contract.ts";
 import { commandLine } from "../../../contract/commands/remedy.ts";
 import { pagesOf } from "../../../contract/pages.ts";
-import { codeOf, nearestRegion, type Inquiry } from "./inquiry.ts";
+import { nearestRegion, type Inquiry } from "./inquiry.ts";
+import { codeOf } from "../../../contract/api-client.ts";
 
 /** This is 12 hours for a session, five chained ones of an hour, and an hour for clock skew. */
 export const maxSessionChainMs = 18 * 3_600_000;

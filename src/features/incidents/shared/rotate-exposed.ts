@@ -7,7 +7,8 @@
 // `app_clone`, and only the second one gives `app` a new password.
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import type { Configured } from "./creations.ts";
-import { codeOf, pause, type Inquiry } from "./inquiry.ts";
+import { pause, type Inquiry } from "./inquiry.ts";
+import { codeOf } from "../../../contract/api-client.ts";
 import type { Exposure } from "./known-values.ts";
 import type { RotationFinding, SeenVersion } from "../../../generated/public-contract.ts";
 

@@ -17,7 +17,9 @@ import { includePlainAdvice, leftOutNote } from "../../../contract/sensitive.ts"
 import { Acceptance, acceptedPerCall, copySearch } from "./acceptance.ts";
 import type { Checklist } from "./checklist.ts";
 import { formatNames, unverified } from "./credentials.ts";
-import { batchesOf, codeOf, nearestRegion, type Inquiry, type Report } from "./inquiry.ts";
+import { nearestRegion, type Inquiry, type Report } from "./inquiry.ts";
+import { batchesOf } from "../../../base/batches.ts";
+import { codeOf } from "../../../contract/api-client.ts";
 import { toRowName, StolenItems } from "./stolen-items.ts";
 
 export const unsearchedCopies = "Copies were not searched in the secrets that you may not read.";

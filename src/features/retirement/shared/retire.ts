@@ -7,7 +7,8 @@ import type {
   RetirementEnvironment,
   RevokeLeasesResponse,
 } from "../../../generated/public-contract.ts";
-import { batchesOf, callInRegion, codeOf } from "../../incidents/shared/inquiry.ts";
+import { batchesOf } from "../../../base/batches.ts";
+import { callInRegion, codeOf } from "../../../contract/api-client.ts";
 import { findRemoval, nameKind, type Item } from "./removals.ts";
 
 /** Calls the nearest region. A failed call rejects with an error that has a `code`. */

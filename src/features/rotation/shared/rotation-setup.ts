@@ -29,8 +29,11 @@ import { fetchDefinitions } from "../../environments/shared/read-definitions.ts"
 import { reachedAmong } from "../../environments/shared/reach.ts";
 import { planLoginSecret, type LoginChoices, type LoginSecret } from "./login-secret.ts";
 import { lastFolder } from "../../environments/shared/variables.ts";
-import { listVisibleSyncs, type SyncClient } from "../../environments/shared/visible-syncs.ts";
-import { oldPasswordWarning } from "../../syncs/shared/words.ts";
+import {
+  listVisibleSyncs,
+  type SyncClient,
+  oldPasswordWarning,
+} from "../../environments/shared/visible-syncs.ts";
 
 const defaultDays = 30;
 

@@ -50,9 +50,6 @@ export function describeLeftCopies({ destination, copies }: SyncDescription, led
   return `${what} So does ${ledger}. Unless another sync will take them over, delete them there, and revoke the sync's credential.`;
 }
 
-export const oldPasswordWarning =
-  "A running program keeps the old password until it is deployed again, and a rotation does not wait for that.";
-
 const maxNamed = 10;
 
 export function listNames(names: readonly string[]): string {
