@@ -26,7 +26,7 @@ const layers = [
   ["server"],
 ];
 
-/** The `shared` folders of all features are one layer, which the server and its clients use. */
+/** The server and its clients use the `shared` folders. `needs` orders them among each other. */
 const shared = "features/*/shared";
 const belowShared = ["base", "generated", "contract"];
 
@@ -273,13 +273,13 @@ function findFileProblem(file, target) {
   const to = folderOf(target);
   const own = featureOf(file);
   const other = featureOf(target);
-  const isServerCode = from === "features" || from === "node";
-  if (isServerCode && other !== undefined && other !== own) {
+  if (other !== undefined && other !== own) {
     if (own !== undefined && !needsOf(own).includes(other)) {
       return { messageId: "undeclared", data: { from: own, to: other } };
     }
     const entrance = relative(resolve(src, "features", other), target);
-    if (entrance !== "api.ts" && entrance !== "feature.ts") {
+    const isServerCode = from === "features" || from === "node";
+    if (isServerCode && entrance !== "api.ts" && entrance !== "feature.ts") {
       return { messageId: "internal", data: { to: other } };
     }
   }

@@ -8,10 +8,16 @@ import { packageFolder } from "../../src/base/package-folder.ts";
 import { folderInMemory } from "../support/temporary-folder.ts";
 import { operations } from "../../src/contract/operations.ts";
 
-/** Lints `lines` as one file of src/, and returns the lines that `rule` reports. */
+/**
+ * Lints `lines` as one file of src/, and returns the lines that `rule` reports. The feature `own`
+ * needs `undo`, unless the file is its declaration.
+ */
 async function reported(rule: string, file: string, lines: readonly string[]): Promise<string[]> {
   await using folder = await folderInMemory();
   const [source, plugin] = [join(folder.path, "src", file), "scripts/lint-plugin.mjs"];
+  const own = join(folder.path, "src/features/own");
+  mkdirSync(own, { recursive: true });
+  writeFileSync(join(own, "feature.ts"), "defineFeature({ needs: [undo] });");
   mkdirSync(dirname(source), { recursive: true });
   writeFileSync(source, lines.join("\n"));
   cpSync(join(packageFolder(), "scripts/lint-plugin.js"), join(folder.path, plugin));
@@ -138,6 +144,12 @@ describe("the linter", () => {
     ];
 
     assert.deepEqual(await reported("layers", "features/own/shared/rules.ts", lines), server);
+  });
+
+  it("lets shared code import only the shared code of the features that it needs", async () => {
+    const lines = ['import "../../syncs/shared/a.ts";', 'import "../../undo/shared/a.ts";'];
+
+    assert.deepEqual(await reported("layers", "features/own/shared/rules.ts", lines), [lines[0]]);
   });
 
   it("reports a second HTTP client, but not a server", async () => {
