@@ -1,20 +1,17 @@
 // The console's client. Requests and responses have the types of the Node.js client: dates are
 // epoch milliseconds, and bytes are a Uint8Array. The session cookie is invisible to scripts.
 import type { Denial } from "../contract/errors/access.ts";
-import type { CallName, StreamName } from "../contract/operations.ts";
-import type { GuardedMethod } from "../features/environments/shared/guarded-writes.ts";
+import type { GuardedMethod, ReplyFrom, RequestTo, UnaryName } from "../contract/api-client.ts";
 import {
   messageShapes,
-  type OperationMethods,
   type WatchRequest,
   type WatchResponse,
 } from "../generated/public-contract.ts";
 
 /** Every unary operation of the contract. */
-export type Operation = Exclude<CallName, StreamName>;
-type MethodOf<Op extends Operation> = OperationMethods[Uncapitalize<Op>];
-export type RequestOf<Op extends Operation> = NonNullable<Parameters<MethodOf<Op>>[0]>;
-export type ResponseOf<Op extends Operation> = Awaited<ReturnType<MethodOf<Op>>>;
+export type Operation = UnaryName;
+export type RequestOf<Op extends Operation> = RequestTo<Op>;
+export type ResponseOf<Op extends Operation> = ReplyFrom<Op>;
 /** These operations cannot stop an environment. The others go through ui/guarded-write.ts. */
 export type UnguardedOperation = Exclude<Operation, Capitalize<GuardedMethod>>;
 

@@ -1,21 +1,15 @@
 // Clients check before they read, because a denied call is audited and could raise an alarm.
-import type {
-  CheckPermissionsRequest,
-  CheckPermissionsResponse,
-} from "../generated/public-contract.ts";
+import type { CheckPermissionsRequest } from "../generated/public-contract.ts";
+import type { ApiClient } from "./api-client.ts";
 
 export type PermissionCheck = NonNullable<CheckPermissionsRequest["checks"]>[number];
-
-export interface PermissionChecker {
-  checkPermissions(request: CheckPermissionsRequest): Promise<CheckPermissionsResponse>;
-}
 
 /** The most checks that one CheckPermissions request may have. */
 export const maxChecks = 100;
 
 /** Returns whether each check is allowed, in as many requests as that takes. */
 export async function checkAll(
-  client: PermissionChecker,
+  client: ApiClient,
   checks: readonly PermissionCheck[],
 ): Promise<readonly boolean[]> {
   const allowed: boolean[] = [];
@@ -28,7 +22,7 @@ export async function checkAll(
 
 /** Returns the secrets whose current value the caller may not read. */
 export async function unreadableAmong(
-  client: PermissionChecker,
+  client: ApiClient,
   names: readonly string[],
 ): Promise<readonly string[]> {
   const checks = names.map((resource) => ({ action: "holdfast:GetSecretValue", resource }));

@@ -1,6 +1,7 @@
 // Reading a leased secret creates a database login, so tools that work on stored values skip it.
-import type { DescribeSecretResponse, OperationMethods } from "../generated/public-contract.ts";
+import type { DescribeSecretResponse } from "../generated/public-contract.ts";
 import { leaseService } from "./leases.ts";
+import type { ApiClient } from "./api-client.ts";
 
 export const leasedReason = "a leased secret has no stored value";
 
@@ -10,7 +11,7 @@ export function isLeased(secret?: { readonly owningService?: string | undefined 
 
 /** Undefined if the caller may not describe it. Checks that first, because a denial is audited. */
 export async function describeIfAllowed(
-  client: Pick<OperationMethods, "checkPermissions" | "describeSecret">,
+  client: ApiClient,
   secretId: string,
 ): Promise<DescribeSecretResponse | undefined> {
   const checks = [{ action: "holdfast:DescribeSecret", resource: secretId }];

@@ -11,11 +11,8 @@ import {
   type EffectRow,
   type EffectContext,
 } from "../../features/environments/shared/effect.ts";
-import {
-  toEquivalentBatch,
-  type GuardedMethod,
-  type GuardedRequest,
-} from "../../features/environments/shared/guarded-writes.ts";
+import { toEquivalentBatch } from "../../features/environments/shared/guarded-writes.ts";
+import type { GuardedMethod, GuardedRequest } from "../../contract/api-client.ts";
 import { describeLeftovers } from "../../features/environments/shared/leftovers.ts";
 import {
   withShares,

@@ -13,10 +13,7 @@ import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient, ReplyFrom, RequestTo } from "../../client/client.ts";
 import { overrideWord } from "../../features/environments/shared/effect.ts";
-import type {
-  GuardedMethod,
-  GuardedRequest,
-} from "../../features/environments/shared/guarded-writes.ts";
+import type { GuardedMethod, GuardedRequest } from "../../contract/api-client.ts";
 import {
   sendInBatches,
   splitIntoBatches,

@@ -11,7 +11,7 @@ import type { MissingShare } from "../../generated/public-contract.ts";
 import { useTask } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { notify } from "../ui/notifications.tsx";
-import { sharer } from "../ui/reader.ts";
+import { client } from "../ui/client.ts";
 import { ErrorAlert, Loaded } from "../ui/states.tsx";
 
 export function shareText({ folder, source }: MissingShare): string {
@@ -42,7 +42,7 @@ export function useShareOffer(
   }));
   const query = useQuery({
     queryKey: ["planShares", shares],
-    queryFn: () => planShares(sharer, shares),
+    queryFn: () => planShares(client, shares),
     enabled: shares.length > 0,
     // Each dry run is audited, so an offer is planned once.
     staleTime: "static",
@@ -77,7 +77,7 @@ export function useShareOffer(
       )}
     </Loaded>
   );
-  const share: Offer["share"] = (change) => withShares(sharer, accepted, change);
+  const share: Offer["share"] = (change) => withShares(client, accepted, change);
   return { inputs, accepted, share, isLoading: query.isLoading };
 }
 

@@ -6,7 +6,7 @@ import { describeCopy, planCopy } from "../../features/environments/shared/plan-
 import type { DefinitionPlan } from "../../features/environments/shared/plan-definition.ts";
 import { describeExistingShares } from "../../features/environments/shared/shares.ts";
 import { notify, notifyError } from "../ui/notifications.tsx";
-import { copier, sharer } from "../ui/reader.ts";
+import { client } from "../ui/client.ts";
 
 interface DialogPlan extends Pick<DefinitionPlan, "changes" | "remarks"> {
   readonly success: string;
@@ -16,12 +16,12 @@ interface DialogPlan extends Pick<DefinitionPlan, "changes" | "remarks"> {
 
 /** Returns a message instead if there can be no copy. */
 export async function planCopyDialog(folders: CopyFolders): Promise<DialogPlan | string> {
-  const plan = await planCopy(copier, folders);
+  const plan = await planCopy(client, folders);
   if (typeof plan === "string") return plan;
   const homes = [...plan.definitions.keys()];
-  const around = await Promise.all(homes.map((home) => describeExistingShares(sharer, home)));
+  const around = await Promise.all(homes.map((home) => describeExistingShares(client, home)));
   const finish = async (): Promise<void> => {
-    const { omissions, warnings } = await applyCopy(copier, plan);
+    const { omissions, warnings } = await applyCopy(client, plan);
     if (warnings.length > 0) notify(warnings.join(" "));
     const left = omissions.filter(({ needsAdministrator }) => needsAdministrator);
     if (left.length > 0) notifyError(new Error(left.map(describeOmission).join(" ")));

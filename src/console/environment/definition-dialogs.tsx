@@ -30,7 +30,7 @@ import { describeRemainingTokens } from "../../features/grants/shared/remaining-
 import { read } from "../ui/calls.ts";
 import { Choice, TextField } from "../ui/fields.tsx";
 import { unlessEmpty } from "../../base/unless-empty.ts";
-import { reader, sharer } from "../ui/reader.ts";
+import { client } from "../ui/client.ts";
 import { lastPart } from "../folders/inside.ts";
 import { planCopyDialog } from "./copy-plan.ts";
 import { folderProblem } from "./name-button.tsx";
@@ -41,7 +41,7 @@ import type { InputProps } from "../ui/form.tsx";
 
 function subjectOf(folder: LoadedFolder): DefinitionSubject {
   const { prefix: home, definition } = folder;
-  return { client: reader, home, definition, folders: [folder], variables: variablesOf([folder]) };
+  return { client, home, definition, folders: [folder], variables: variablesOf([folder]) };
 }
 
 async function exists(prefix: string): Promise<boolean> {
@@ -75,8 +75,8 @@ export function ApplicationDialog(props: {
       (name) =>
         [`${folder}${name}/`, { ...emptyDefinition, offline: defaultOffline(name) }] as const,
     );
-    const changes = await planFirstDefinitions(reader, new Map(wanted));
-    const around = await Promise.all(wanted.map(([home]) => describeExistingShares(sharer, home)));
+    const changes = await planFirstDefinitions(client, new Map(wanted));
+    const around = await Promise.all(wanted.map(([home]) => describeExistingShares(client, home)));
     const isPlain = typeof changes === "string";
     return {
       changes: isPlain ? [] : changes,
@@ -179,9 +179,9 @@ async function planWithShares(
     ? {
         changes,
         remarks,
-        obsolete: await findObsoleteShares(sharer, home, definition, wanted),
+        obsolete: await findObsoleteShares(client, home, definition, wanted),
       }
-    : { changes, remarks: [...remarks, ...(await describeExistingShares(sharer, home))] };
+    : { changes, remarks: [...remarks, ...(await describeExistingShares(client, home))] };
 }
 
 export function DefineDialog({ target, base, offered, onClose }: DefineProps): ReactNode {
@@ -312,7 +312,7 @@ export function DeleteDialog(props: {
       plan={async () => ({
         ...plan,
         remarks: await describeRemainingTokens((each) => read("ListServiceTokens", each), prefix),
-        obsolete: await findObsoleteShares(sharer, prefix, definition, undefined),
+        obsolete: await findObsoleteShares(client, prefix, definition, undefined),
       })}
       onDismiss={props.onClose}
     >

@@ -4,7 +4,7 @@ import Checkbox from "@cloudscape-design/components/checkbox";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState, type ComponentProps, type ReactNode } from "react";
 import { describeLeftovers } from "../../features/environments/shared/leftovers.ts";
-import { type DefinitionPlan } from "../../features/environments/shared/plan-definition.ts";
+import type { DefinitionPlan } from "../../features/environments/shared/plan-definition.ts";
 import { effectRows, sharesToOffer } from "../../features/environments/shared/effect.ts";
 import {
   endShare,
@@ -17,7 +17,7 @@ import { shareText } from "../effects/share-offer.tsx";
 import { queryClient } from "../ui/calls.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { notify, notifyError } from "../ui/notifications.tsx";
-import { sharer } from "../ui/reader.ts";
+import { client } from "../ui/client.ts";
 import { foldersOf, useBatchEffect } from "../effects/effect.tsx";
 import { callWithGuard } from "../ui/guarded-write.ts";
 
@@ -86,7 +86,7 @@ function useEndOffer({ obsolete = [] }: ShareChanges): {
   const end = async (plan: Plan): Promise<void> => {
     for (const share of plan.obsolete?.filter((each) => choices[shareText(each)]) ?? []) {
       notify(
-        [`Stopped sharing ${shareText(share)}.`, ...(await endShare(sharer, share))].join(" "),
+        [`Stopped sharing ${shareText(share)}.`, ...(await endShare(client, share))].join(" "),
       );
     }
   };

@@ -2,7 +2,7 @@
 import { contentOf } from "../../features/environments/shared/evaluator.ts";
 import type { Content } from "../../features/environments/shared/variables.ts";
 import { call } from "../api.ts";
-import { reader } from "../ui/reader.ts";
+import { client } from "../ui/client.ts";
 import { can } from "../ui/can.ts";
 import { readValue, type Value } from "../values/reveal.ts";
 import { maxChecks, unreadableAmong } from "../../contract/permissions.ts";
@@ -38,7 +38,7 @@ async function readBatch(names: readonly string[]): Promise<[string, Outcome][]>
 export async function* readValues(names: readonly string[]): AsyncGenerator<[string, Outcome][]> {
   for (let at = 0; at < names.length; at += maxChecks) {
     const some = names.slice(at, at + maxChecks);
-    const unreadable = await unreadableAmong(reader, some);
+    const unreadable = await unreadableAmong(client, some);
     const readable = some.filter((name) => !unreadable.includes(name));
     const batches = Array.from({ length: Math.ceil(readable.length / maxInBatch) }, (_, each) =>
       readBatch(readable.slice(each * maxInBatch, (each + 1) * maxInBatch)),

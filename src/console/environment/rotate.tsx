@@ -14,14 +14,8 @@ import {
   type SetupResult,
 } from "../../features/rotation/shared/apply-setup.ts";
 import { SetupRejected } from "../../features/environments/shared/login-account.ts";
-import { readSources, type SetupClient } from "../../features/rotation/shared/surroundings.ts";
-import {
-  call,
-  callDryRun,
-  type RequestOf,
-  type ResponseOf,
-  type UnguardedOperation,
-} from "../api.ts";
+import { readSources } from "../../features/rotation/shared/surroundings.ts";
+import { call, callDryRun, type ResponseOf } from "../api.ts";
 import { queryClient } from "../ui/calls.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { unlessEmpty } from "../../base/unless-empty.ts";
@@ -32,7 +26,8 @@ import { PlanTable } from "../ui/plan-table.tsx";
 import { ErrorAlert, Loading } from "../ui/states.tsx";
 import { useBatchEffect, type ShownEffect } from "../effects/effect.tsx";
 import { callWithGuard } from "../ui/guarded-write.ts";
-import type { SyncClient } from "../../features/environments/shared/visible-syncs.ts";
+import { clientWith } from "../ui/client.ts";
+import type { ApiClient } from "../../contract/api-client.ts";
 
 interface Props {
   readonly prefix: string;
@@ -145,27 +140,17 @@ export function RotateDialog({ prefix, name, onClose }: Props): ReactNode {
 }
 
 /** Reads are audited, so a change in the form does not repeat them. Only the dialog keeps them. */
-function rememberingReader(): SetupClient & SyncClient {
+function rememberingReader(): ApiClient {
   const responses = new Map<string, Promise<unknown>>();
-  const once =
-    <Op extends UnguardedOperation>(operation: Op) =>
-    (request: RequestOf<Op>) => {
-      const key = JSON.stringify([operation, request]);
-      if (!responses.has(key)) responses.set(key, call(operation, request));
-      return responses.get(key) as Promise<ResponseOf<Op>>;
-    };
-  return {
-    getEnvironment: once("GetEnvironment"),
-    listEnvironments: once("ListEnvironments"),
-    listSyncs: (request = {}) => once("ListSyncs")(request),
-    describeSecret: once("DescribeSecret"),
-    getResourcePolicy: once("GetResourcePolicy"),
-    checkPermissions: once("CheckPermissions"),
-  };
+  return clientWith((operation, request) => {
+    const key = JSON.stringify([operation, request]);
+    if (!responses.has(key)) responses.set(key, call(operation, request));
+    return responses.get(key) as Promise<ResponseOf<typeof operation>>;
+  });
 }
 
 interface PlanRequest extends Pick<Props, "prefix" | "name"> {
-  readonly reader: SetupClient & SyncClient;
+  readonly reader: ApiClient;
   readonly choices: RotationChoices;
 }
 

@@ -13,10 +13,9 @@ import {
 } from "../../features/environments/shared/variables.ts";
 import { autoMark } from "../../contract/sensitive.ts";
 import { call } from "../api.ts";
-import { read } from "../ui/calls.ts";
 import { createStore } from "../ui/store.ts";
 import type { Column } from "./columns.ts";
-import { reader } from "../ui/reader.ts";
+import { client } from "../ui/client.ts";
 import { lastPart } from "../folders/inside.ts";
 import { readValues, type Outcome } from "./read-values.ts";
 
@@ -86,11 +85,10 @@ export function secretsOf({ included, secrets, used }: Column): FolderSecret[] {
   return [...included.flatMap((each) => each.secrets), ...secrets, ...used].filter(hasVariables);
 }
 
-const renamer: Parameters<typeof planRename>[0] = {
-  ...reader,
+const renamer: typeof client = {
+  ...client,
   // The response may have values, which `read` rejects.
   getEnvironment: (request = {}) => call("GetEnvironment", request),
-  getResourcePolicy: (request) => read("GetResourcePolicy", request),
 };
 
 function isPlain({ mark }: FolderSecret): boolean {

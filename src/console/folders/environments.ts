@@ -2,7 +2,7 @@
 import { fetchDefinitions } from "../../features/environments/shared/read-definitions.ts";
 import type { Definition } from "../../contract/environment-definition.ts";
 import { isUsualEnvironment } from "../../features/environments/shared/stages.ts";
-import { reader } from "../ui/reader.ts";
+import { client } from "../ui/client.ts";
 import { inOrder, insideOf, lastPart, maxColumns, type Inside } from "./inside.ts";
 
 export interface Environments {
@@ -18,7 +18,7 @@ export interface Environments {
 const isUsual = (folder: string): boolean => isUsualEnvironment(lastPart(folder));
 
 export async function environmentsIn(folder: string, inside: Inside): Promise<Environments> {
-  const definitions = await fetchDefinitions(reader, { prefix: folder });
+  const definitions = await fetchDefinitions(client, { prefix: folder });
   const defined = [...definitions.keys()];
   // Many previews can push an environment off the page that `inside` has read.
   const direct = defined.filter((each) => each === `${folder}${lastPart(each)}/`);

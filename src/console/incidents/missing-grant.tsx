@@ -7,17 +7,13 @@ import {
   incompleteWithoutGrant,
   signInAsReader,
 } from "../../features/incidents/shared/missing-grant.ts";
-import { read } from "../ui/calls.ts";
+import { client } from "../ui/client.ts";
 import { ChangeButton, Copyable } from "../ui/change-button.tsx";
 
 export function MissingGrantAlert({ onGranted }: { readonly onGranted: () => void }): ReactNode {
   const { data: missing } = useQuery({
     queryKey: ["CheckPermissions", "missing grant"],
-    queryFn: async () =>
-      (await findMissingGrant({
-        checkPermissions: (request) => read("CheckPermissions", request),
-        whoAmI: (request) => read("WhoAmI", request),
-      })) ?? null,
+    queryFn: async () => (await findMissingGrant(client)) ?? null,
   });
   if (!missing) return null;
   const { remedy } = missing;

@@ -3,6 +3,7 @@ import { ValueLoader, type Coverage } from "../../features/scan/shared/load-valu
 import { Scanner, type Finding } from "../../features/scan/shared/scanner.ts";
 import { KnownValues } from "../../features/scan/shared/values.ts";
 import { ApiError, call } from "../api.ts";
+import { clientWith } from "../ui/client.ts";
 
 export interface Result extends Coverage {
   readonly findings: readonly Finding[];
@@ -23,13 +24,7 @@ export async function scanText(
 ): Promise<Result> {
   const values = new KnownValues([], includePlain);
   const coverage = await new ValueLoader(values, {
-    client: {
-      listSecrets: (request = {}) => call("ListSecrets", request, { signal }),
-      listFolder: (request = {}) => call("ListFolder", request, { signal }),
-      checkPermissions: (request = {}) => call("CheckPermissions", request, { signal }),
-      describeSecret: (request) => call("DescribeSecret", request, { signal }),
-      getSecretValue: (request) => call("GetSecretValue", request, { signal }),
-    },
+    client: clientWith((operation, request) => call(operation, request, { signal })),
     // A browser has six connections to a host, and Watch takes one.
     concurrency: 4,
     codeOf: (error) => {

@@ -10,7 +10,7 @@ import { operations } from "../../contract/operations.ts";
 import type { Operation } from "../api.ts";
 import { queryClient } from "./calls.ts";
 import { checkAll, type PermissionCheck } from "../../contract/permissions.ts";
-import { reader } from "./reader.ts";
+import { client } from "./client.ts";
 
 /** Choosing a rotation function needs the second, which has no operation. */
 type Action = Operation | "lambda:InvokeFunction";
@@ -37,7 +37,7 @@ function openBatch(): Batch {
   const checks: Batch["checks"] = [];
   const allowed = new Promise((resolve) => setTimeout(resolve)).then(() => {
     open = undefined;
-    return checkAll(reader, checks);
+    return checkAll(client, checks);
   });
   return { checks, allowed };
 }

@@ -16,9 +16,8 @@ import { effectRows, needsConsent } from "../../features/environments/shared/eff
 import {
   isGuardedMethod,
   toEquivalentBatch,
-  type GuardedMethod,
-  type GuardedRequest,
 } from "../../features/environments/shared/guarded-writes.ts";
+import type { GuardedMethod, GuardedRequest } from "../../contract/api-client.ts";
 import type { Change } from "../../features/environments/shared/read-definitions.ts";
 import {
   ApiError,

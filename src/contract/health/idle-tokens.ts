@@ -1,14 +1,12 @@
 // The part of the check `environments` that finds the service tokens of folders which are gone.
 import { sharedFolderOf } from "../../base/share-holders.ts";
-import type { OperationMethods } from "../../generated/public-contract.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 import { pagesOf } from "../pages.ts";
 import { notChecked, warningOf, type Finding, type Problem } from "./finding.ts";
-
-type Client = Pick<OperationMethods, "listServiceTokens" | "listFolder">;
+import type { ApiClient } from "../api-client.ts";
 
 /** Never rejects. It covers the service tokens that the caller may list. */
-export async function checkIdleTokens(client: Client): Promise<Finding[]> {
+export async function checkIdleTokens(client: ApiClient): Promise<Finding[]> {
   const problems: Problem[] = [];
   try {
     for (const [folder, names] of await listNamesByFolder(client)) {
@@ -21,7 +19,9 @@ export async function checkIdleTokens(client: Client): Promise<Finding[]> {
   return problems.map((each) => ({ check: "environments", ...each }));
 }
 
-async function listNamesByFolder(client: Client): Promise<ReadonlyMap<string, readonly string[]>> {
+async function listNamesByFolder(
+  client: ApiClient,
+): Promise<ReadonlyMap<string, readonly string[]>> {
   const byFolder = new Map<string, string[]>();
   for await (const page of pagesOf((nextToken) => client.listServiceTokens({ nextToken }))) {
     for (const { name, prefix } of page.serviceTokens) {
@@ -39,7 +39,7 @@ function warnOf(name: string, folder: string): Problem {
   );
 }
 
-async function isGone(client: Client, prefix: string): Promise<boolean> {
+async function isGone(client: ApiClient, prefix: string): Promise<boolean> {
   // The folder of previews is meant to be empty at times.
   if (sharedFolderOf(`${prefix}1/`) === prefix) return false;
   for await (const page of pagesOf((nextToken) => client.listFolder({ prefix, nextToken }))) {

@@ -1,12 +1,7 @@
 // Carries out the steps of a copy. Each is an ordinary call, which the server authorizes as usual.
-import {
-  omit,
-  omitOuterRule,
-  type CopyClient,
-  type CopyStep,
-  type Omission,
-} from "./copy-steps.ts";
+import { omit, omitOuterRule, type CopyStep, type Omission } from "./copy-steps.ts";
 import type { CopyPlan } from "./plan-copy.ts";
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 export interface CopyResult {
   readonly made: readonly CopyStep[];
@@ -16,7 +11,7 @@ export interface CopyResult {
 }
 
 /** Call it after the plan's `changes` are saved. A step that fails does not stop the others. */
-export async function applyCopy(client: CopyClient, plan: CopyPlan): Promise<CopyResult> {
+export async function applyCopy(client: ApiClient, plan: CopyPlan): Promise<CopyResult> {
   const made: CopyStep[] = [];
   const failed: CopyStep[] = [];
   const omissions = [...plan.omissions];
@@ -35,7 +30,7 @@ export async function applyCopy(client: CopyClient, plan: CopyPlan): Promise<Cop
 }
 
 async function tryStep(
-  client: CopyClient,
+  client: ApiClient,
   step: CopyStep,
 ): Promise<Omission | { readonly warnings: readonly string[] }> {
   try {

@@ -5,28 +5,20 @@
 // both, along with the description. A resource policy is not carried over, so a secret that has one
 // cannot be renamed.
 import { canonicalJson } from "../../../base/json-object.ts";
-import type {
-  DescribeSecretResponse,
-  GetResourcePolicyResponse,
-  Tag,
-} from "../../../generated/public-contract.ts";
+import type { DescribeSecretResponse, Tag } from "../../../generated/public-contract.ts";
 import { plainTag } from "../../../contract/sensitive.ts";
 import type { Protection, Wanted } from "./changes.ts";
-import { findEnvironmentFolders, type EnvironmentClient } from "./read-definitions.ts";
+import { findEnvironmentFolders } from "./read-definitions.ts";
 import { foldersIn } from "./load.ts";
 import { isSetting, variablesOf, type FolderSecret, type VariableOrigin } from "./variables.ts";
-
-export interface Describer {
-  describeSecret(request: { secretId: string }): Promise<DescribeSecretResponse>;
-  getResourcePolicy(request: { secretId: string }): Promise<GetResourcePolicyResponse>;
-}
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 /**
  * Combines the encryption key, tags and description of several secrets, for a new secret that takes
  * over their value. Returns a message instead if their keys or the values of a tag conflict.
  */
 export async function commonProtection(
-  client: Describer,
+  client: ApiClient,
   secretNames: readonly string[],
 ): Promise<Protection | string> {
   const secrets: DescribeSecretResponse[] = [];
@@ -57,7 +49,7 @@ function tagsToCarry({ tags }: DescribeSecretResponse): Tag[] {
  * old variables may have had.
  */
 export async function prepareRename(
-  client: Describer,
+  client: ApiClient,
   former: readonly VariableOrigin[],
 ): Promise<Omit<Wanted, "value"> | { readonly reason: string }> {
   const rotated = former.find(({ secret }) => secret.isRotated)?.secret.name;
@@ -89,7 +81,7 @@ export async function prepareRename(
 
 /** A deleted secret that has the new name is restored, and must lose its own note and tags. */
 export async function protectRestored(
-  client: Describer,
+  client: ApiClient,
   { name: secretId }: FolderSecret,
   wish: Omit<Wanted, "value">,
 ): Promise<typeof wish> {
@@ -110,7 +102,7 @@ export async function protectRestored(
  * value now. Settings are not checked, because they are not sensitive.
  */
 export async function findLostProtection(
-  client: Describer,
+  client: ApiClient,
   { secret: target }: VariableOrigin,
   former: readonly VariableOrigin[],
 ): Promise<string | undefined> {
@@ -145,7 +137,7 @@ export async function findLostProtection(
  * renamed to DB_HOST, production gets the inherited DB_HOST and not its own value.
  */
 export async function warnOfStrandedOverrides(
-  client: EnvironmentClient,
+  client: ApiClient,
   folder: string,
   name: string,
 ): Promise<string[]> {

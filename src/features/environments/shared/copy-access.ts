@@ -10,9 +10,10 @@ import type {
   ListGrantsRequest,
 } from "../../../generated/public-contract.ts";
 import { isCopied, rename, type CopyFolders } from "./copy-folders.ts";
-import type { CopyClient, CopyStep, Omission } from "./copy-steps.ts";
+import type { CopyStep, Omission } from "./copy-steps.ts";
 import { ignoreErrorCodes } from "./read-definitions.ts";
 import { grantTarget } from "./shares.ts";
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 type Cause = Pick<Omission, "reason" | "needsAdministrator">;
 
@@ -62,7 +63,7 @@ const obstacles = {
  * rules come before outer ones, for `omitOuterRule`.
  */
 export async function listMissingAccess(
-  client: CopyClient,
+  client: ApiClient,
   folders: CopyFolders,
 ): Promise<{ readonly candidates: readonly Candidate[]; readonly isPartial: boolean }> {
   const { original, copy } = folders;
@@ -112,7 +113,7 @@ function mayBeProgram(holder: string): boolean {
   return /^(?:user|role)\//.test(holder);
 }
 
-async function toCandidate(client: CopyClient, grant: Grant): Promise<Candidate> {
+async function toCandidate(client: ApiClient, grant: Grant): Promise<Candidate> {
   const { holder, prefix, isLimited } = grant;
   const step = toStep(grant);
   const obstacle = mayBeProgram(holder) ? obstacles.program : limitObstacle(isLimited);
@@ -134,7 +135,7 @@ function limitObstacle(isLimited: boolean | undefined): Cause | undefined {
 }
 
 async function listMissingRules(
-  client: CopyClient,
+  client: ApiClient,
   folders: CopyFolders,
 ): Promise<readonly Candidate[]> {
   const present = await listRules(client, { prefix: folders.copy });
@@ -156,7 +157,7 @@ async function listMissingRules(
 }
 
 async function listRules(
-  client: CopyClient,
+  client: ApiClient,
   filter: { readonly prefix: string; readonly withLimits?: true },
 ): Promise<readonly ApprovalRuleDescription[]> {
   const rules: ApprovalRuleDescription[] = [];
@@ -169,7 +170,7 @@ async function listRules(
 }
 
 async function listAllGrants(
-  client: CopyClient,
+  client: ApiClient,
   filter: ListGrantsRequest,
 ): Promise<{ readonly grants: readonly Grant[]; readonly isPartial: boolean }> {
   const listed: GrantDescription[] = [];

@@ -2,15 +2,6 @@
 import { folderOfReaders } from "../../../base/share-holders.ts";
 import { commandLine } from "../../../contract/commands/remedy.ts";
 import type { OperationMethods } from "../../../generated/public-contract.ts";
-import type { EnvironmentClient } from "./read-definitions.ts";
-import type { SyncClient } from "./visible-syncs.ts";
-
-export type CopyClient = EnvironmentClient &
-  SyncClient &
-  Pick<
-    OperationMethods,
-    "listApprovalRules" | "listGrants" | "putApprovalRule" | "putGrant" | "setEnvironmentProtection"
-  >;
 
 type GrantRequest = Parameters<OperationMethods["putGrant"]>[0];
 type RuleRequest = Parameters<OperationMethods["putApprovalRule"]>[0];

@@ -2,23 +2,8 @@
 // a batch has a dry run, so this is how a client gets the effect of a single write.
 import { definitionTag } from "../../../contract/environment-definition.ts";
 import type { Change } from "./read-definitions.ts";
-import type { OperationMethods } from "../../../generated/public-contract.ts";
+import type { GuardedMethod, GuardedRequest } from "../../../contract/api-client.ts";
 import { secretNameIn } from "../../../base/arn.ts";
-
-type RequestFor<Method extends keyof OperationMethods> = NonNullable<
-  Parameters<OperationMethods[Method]>[0]
->;
-
-/** These are the methods whose requests have the field `rejectBreaks`. */
-export type GuardedMethod = {
-  [Method in keyof OperationMethods]: RequestFor<Method> extends Record<string, never>
-    ? never
-    : "rejectBreaks" extends keyof RequestFor<Method>
-      ? Method
-      : never;
-}[keyof OperationMethods];
-
-export type GuardedRequest<Method extends GuardedMethod> = RequestFor<Method>;
 
 type Version = NonNullable<Change["versions"]>[number];
 

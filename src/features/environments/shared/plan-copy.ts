@@ -19,18 +19,12 @@ import {
 } from "../../../contract/environment-definition.ts";
 import { listMissingAccess, type Candidate } from "./copy-access.ts";
 import { isCopied, rename, type CopyFolders } from "./copy-folders.ts";
-import {
-  describeStep,
-  omit,
-  omitOuterRule,
-  type CopyClient,
-  type CopyStep,
-  type Omission,
-} from "./copy-steps.ts";
+import { describeStep, omit, omitOuterRule, type CopyStep, type Omission } from "./copy-steps.ts";
 import { planFirstDefinitions } from "./plan-definition.ts";
 import { fetchEnvironments, type Change } from "./read-definitions.ts";
 import { listVisibleSyncs } from "./visible-syncs.ts";
 import { assert } from "../../../base/assert.ts";
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 export interface CopyPlan {
   /** These are the new environments, by folder. `changes` is the batch that defines them. */
@@ -45,7 +39,7 @@ export type DefinitionExtender = (copied: Definition) => Promise<Definition>;
 
 /** Returns a message instead if there can be no copy. */
 export async function planCopy(
-  client: CopyClient,
+  client: ApiClient,
   folders: CopyFolders,
   extend?: DefinitionExtender,
 ): Promise<CopyPlan | string> {
@@ -142,7 +136,7 @@ function omitSources(
 }
 
 /** Leaves out a sync whose counterpart the copy already has. */
-async function omitSyncs(client: CopyClient, folders: CopyFolders): Promise<readonly Omission[]> {
+async function omitSyncs(client: ApiClient, folders: CopyFolders): Promise<readonly Omission[]> {
   const syncs = await listVisibleSyncs(client, { prefix: folders.original });
   if (syncs.length === 0) return [];
   const present = await listVisibleSyncs(client, { prefix: folders.copy });
@@ -167,7 +161,7 @@ function omitUnseen(original: string): readonly Omission[] {
 }
 
 async function selectSteps(
-  client: CopyClient,
+  client: ApiClient,
   candidates: readonly Candidate[],
 ): Promise<Pick<CopyPlan, "steps" | "omissions">> {
   const steps: CopyStep[] = [];
@@ -188,7 +182,7 @@ async function selectSteps(
 }
 
 /** Checks a step in advance, because a denied call is audited and could raise an alarm. */
-async function omitIfDenied(client: CopyClient, step: CopyStep): Promise<Omission | undefined> {
+async function omitIfDenied(client: ApiClient, step: CopyStep): Promise<Omission | undefined> {
   const check =
     step.kind === "protection"
       ? { action: "holdfast:PutGrant", resource: definitionName(step.prefix) }

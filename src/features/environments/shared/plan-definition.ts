@@ -12,7 +12,6 @@ import { labelsOf } from "../../../contract/version-labels.ts";
 import {
   findEnvironmentFolders,
   ignoreErrorCodes,
-  type EnvironmentClient,
   type DefinitionSubject,
   type Change,
 } from "./read-definitions.ts";
@@ -24,6 +23,7 @@ import {
 } from "../../../contract/environment-definition.ts";
 import { hasVariables } from "./variables.ts";
 import { someOf } from "../../../base/text.ts";
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 /** As `expectedVersionId`, the empty string requires that the secret has no current version. */
 const noVersion = "";
@@ -99,7 +99,7 @@ export function planDeletion(subject: DefinitionSubject): Deletion {
  * write them.
  */
 export async function planFirstDefinitions(
-  client: EnvironmentClient,
+  client: ApiClient,
   wanted: ReadonlyMap<string, Definition>,
 ): Promise<readonly Change[] | string> {
   const changes: Change[] = [];
@@ -163,7 +163,7 @@ function addInOrder(include: Set<string>, folders: readonly string[]): void {
  * updates that secret.
  */
 async function planFirstDefinition(
-  client: EnvironmentClient,
+  client: ApiClient,
   folder: string,
   definition: Definition,
 ): Promise<Change> {
@@ -186,7 +186,7 @@ function storedDefinition({
 }
 
 /** Returns the folders that the folder `name` includes, or none if it has no definition. */
-async function readIncludes(client: EnvironmentClient, name: string): Promise<readonly string[]> {
+async function readIncludes(client: ApiClient, name: string): Promise<readonly string[]> {
   const source = await ignoreErrorCodes(
     notFoundCodes,
     client.getEnvironment({ name, view: "secrets" }),

@@ -5,11 +5,7 @@ import type { Definition } from "../../../contract/environment-definition.ts";
 import type { LoadedFolder } from "./load.ts";
 import type { Variable } from "./variables.ts";
 import { assert } from "../../../base/assert.ts";
-
-export type EnvironmentClient = Pick<
-  OperationMethods,
-  "checkPermissions" | "describeSecret" | "getEnvironment" | "listEnvironments"
->;
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 /** Describes one change of a ChangeSecrets request. */
 export type Change = NonNullable<
@@ -18,7 +14,7 @@ export type Change = NonNullable<
 
 /** Holds the loaded state of the folder `home`, whose definition is about to change. */
 export interface DefinitionSubject {
-  readonly client: EnvironmentClient;
+  readonly client: ApiClient;
   readonly home: string;
   readonly definition: Definition | undefined;
   /** The included folders come first, and `home` is last. */
@@ -54,7 +50,7 @@ interface DefinedEnvironment {
 
 /** Returns the matching environments whose definitions the caller may describe, by folder. */
 export async function fetchEnvironments(
-  client: Pick<EnvironmentClient, "listEnvironments">,
+  client: Pick<ApiClient, "listEnvironments">,
   filter: DefinitionFilter,
 ): Promise<Map<string, DefinedEnvironment>> {
   const found = new Map<string, DefinedEnvironment>();
@@ -70,7 +66,7 @@ export async function fetchEnvironments(
 }
 
 export async function fetchDefinitions(
-  client: Pick<EnvironmentClient, "listEnvironments">,
+  client: Pick<ApiClient, "listEnvironments">,
   filter: DefinitionFilter,
 ): Promise<Map<string, Definition>> {
   const found = await fetchEnvironments(client, filter);
@@ -79,7 +75,7 @@ export async function fetchDefinitions(
 
 /** Returns the folders of the matching environments, or none if the caller may not list them. */
 export async function findEnvironmentFolders(
-  client: EnvironmentClient,
+  client: ApiClient,
   filter: DefinitionFilter,
 ): Promise<string[]> {
   const definitions = await ignoreErrorCodes(["access_denied"], fetchDefinitions(client, filter));

@@ -6,20 +6,11 @@
 // to the server's check of the batch, which also sees the environments that the caller may not.
 import { ResolveError, nameOf } from "../../../contract/references.ts";
 import type { SecretChange } from "../../../generated/public-contract.ts";
-import {
-  describeStranded,
-  prepareRename,
-  protectRestored,
-  type Describer,
-} from "./carried-settings.ts";
+import { describeStranded, prepareRename, protectRestored } from "./carried-settings.ts";
 import { isSameContent, planVariableChanges, type Wanted } from "./changes.ts";
 import { createRenderer } from "./links.ts";
 import { foldersIn } from "./load.ts";
-import {
-  findEnvironmentFolders,
-  ignoreErrorCodes,
-  type EnvironmentClient,
-} from "./read-definitions.ts";
+import { findEnvironmentFolders, ignoreErrorCodes } from "./read-definitions.ts";
 import { followRename, type Rename } from "./renamed-references.ts";
 import {
   formatOrigin,
@@ -31,10 +22,9 @@ import {
   type Variable,
   type VariableOrigin,
 } from "./variables.ts";
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 type Wishes = ReadonlyMap<string, Wanted>;
-type Client = EnvironmentClient & Describer;
-
 export interface RenameTarget {
   /** The environment's folders, with every value that the caller may read. */
   readonly folders: readonly Folder[];
@@ -60,7 +50,7 @@ export interface RenameRefusal {
 }
 
 export async function planRename(
-  client: Client,
+  client: ApiClient,
   targets: readonly RenameTarget[],
   rename: Rename,
 ): Promise<RenamePlan | RenameRefusal> {
@@ -128,7 +118,7 @@ function originsOf(folders: readonly Folder[], name: string): readonly VariableO
 
 /** Returns what one environment's own folder must change, or why it cannot. */
 async function wishesFor(
-  client: Client,
+  client: ApiClient,
   { folders, staged }: RenameTarget,
   rename: Rename,
 ): Promise<Wishes | string> {
@@ -165,7 +155,7 @@ async function wishesFor(
 
 /** Returns what the new name takes over besides the value, and what the plan says of it. */
 async function prepareMove(
-  client: Client,
+  client: ApiClient,
   { folders, staged }: RenameTarget,
   variable: Variable,
   to: string,
@@ -205,7 +195,7 @@ function withChanges(folders: readonly Folder[], changes: readonly SecretChange[
  * the two names may have a second origin there. Otherwise a reference can only follow or break.
  */
 async function loadIncluders(
-  client: Client,
+  client: ApiClient,
   changed: readonly string[],
   renamed: readonly Folder[],
   { from, to }: Rename,

@@ -10,11 +10,7 @@
 //    denied in between. If saving fails, the share is rolled back.
 // 4. When a later change removes the include, `findObsoleteShares` finds the share, so that the
 //    user can end it.
-import type {
-  BatchEffect,
-  GrantDescription,
-  OperationMethods,
-} from "../../../generated/public-contract.ts";
+import type { BatchEffect, GrantDescription } from "../../../generated/public-contract.ts";
 import { assert } from "../../../base/assert.ts";
 import { commandLine } from "../../../contract/commands/remedy.ts";
 import { pagesOf } from "../../../contract/pages.ts";
@@ -24,12 +20,9 @@ import {
   findEnvironmentFolders,
   ignoreErrorCodes,
   type Change,
-  type EnvironmentClient,
 } from "./read-definitions.ts";
 import type { Definition } from "../../../contract/environment-definition.ts";
-
-type Client = EnvironmentClient &
-  Pick<OperationMethods, "changeSecrets" | "deleteGrant" | "listGrants" | "putGrant">;
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 export interface Share {
   /** The readers of this folder get access to the source. */
@@ -77,7 +70,7 @@ export function unshareCommand({ folder, source }: Share): string {
  * would lack, and the secrets under `uses` to which no value refers.
  */
 export async function sharesNeededBy(
-  client: Client,
+  client: ApiClient,
   environment: string,
   changes: readonly Change[],
 ): Promise<{
@@ -92,7 +85,7 @@ export async function sharesNeededBy(
 }
 
 /** Finds out which of the shares the caller can make, without making any. */
-export async function planShares(client: Client, shares: readonly Share[]): Promise<SharePlan> {
+export async function planShares(client: ApiClient, shares: readonly Share[]): Promise<SharePlan> {
   const possible: PossibleShare[] = [];
   const rejected: RejectedShare[] = [];
   for (const share of shares) {
@@ -107,7 +100,7 @@ export async function planShares(client: Client, shares: readonly Share[]): Prom
   return { possible, rejected };
 }
 
-async function planShare(client: Client, share: Share): Promise<PossibleShare | RejectedShare> {
+async function planShare(client: ApiClient, share: Share): Promise<PossibleShare | RejectedShare> {
   const { folder, source } = share;
   const inner = await findNestedEnvironment(client, source, folder);
   if (inner !== undefined) {
@@ -138,7 +131,7 @@ function referToManager(share: Share): string {
  * Environments in the folder `granted` do not count, because the readers already have that folder.
  */
 export async function findNestedEnvironment(
-  client: EnvironmentClient,
+  client: ApiClient,
   source: string,
   granted: string,
 ): Promise<string | undefined> {
@@ -152,7 +145,7 @@ export async function findNestedEnvironment(
  * Returns the `prefix` with which PutGrant opens exactly this source. A secret is named by its ARN,
  * because the server could take a name such as `keys` for the folder `keys/`.
  */
-export async function grantTarget(client: EnvironmentClient, source: string): Promise<string> {
+export async function grantTarget(client: ApiClient, source: string): Promise<string> {
   if (source.endsWith("/")) return source;
   const { arn } = await client.describeSecret({ secretId: source });
   assert(arn !== undefined, "DescribeSecret returns an ARN");
@@ -160,7 +153,7 @@ export async function grantTarget(client: EnvironmentClient, source: string): Pr
 }
 
 /** Checks a permission in advance, because a denied call is audited and could raise an alarm. */
-async function isAllowed(client: Client, action: string, resource: string): Promise<boolean> {
+async function isAllowed(client: ApiClient, action: string, resource: string): Promise<boolean> {
   const { allowed } = await client.checkPermissions({ checks: [{ action, resource }] });
   return allowed[0] === true;
 }
@@ -178,7 +171,7 @@ function requestFor({ folder, target }: Pick<PossibleShare, "folder" | "target">
  * that ends the share to the error's message.
  */
 export async function withShares<Result>(
-  client: Client,
+  client: ApiClient,
   shares: readonly PossibleShare[],
   change: () => Promise<Result>,
 ): Promise<Result> {
@@ -208,7 +201,7 @@ export async function withShares<Result>(
 
 /** Revokes a new share, and restores the earlier shares that it replaced. */
 async function rollBack(
-  client: Client,
+  client: ApiClient,
   share: PossibleShare,
   earlier: readonly StoredShare[],
 ): Promise<void> {
@@ -229,7 +222,7 @@ function secondsUntil(time: number): number {
 
 /** Lists the matching shares that the caller may see. A denial ends the list without an error. */
 async function listShares(
-  client: Client,
+  client: ApiClient,
   filter: Readonly<Partial<Record<"holder" | "readersOf", string>>>,
 ): Promise<readonly StoredShare[]> {
   const shares: StoredShare[] = [];
@@ -266,7 +259,7 @@ function parseShare({
  * `shop/previews/`. This function returns such a share only if the caller may end it.
  */
 export async function findObsoleteShares(
-  client: Client,
+  client: ApiClient,
   environment: string,
   before: Definition,
   after: Definition | undefined,
@@ -300,7 +293,10 @@ export async function findObsoleteShares(
  * Lists the folders that the definitions include, and the secrets that they use. If an included
  * folder is an environment, the secrets that it uses count too, because its values refer to them.
  */
-async function listSources(client: Client, definitions: readonly Definition[]): Promise<string[]> {
+async function listSources(
+  client: ApiClient,
+  definitions: readonly Definition[],
+): Promise<string[]> {
   const sources = definitions.flatMap(({ uses }) => uses);
   for (const prefix of new Set(definitions.flatMap(({ include }) => include))) {
     const found = await ignoreErrorCodes(["access_denied"], fetchDefinitions(client, { prefix }));
@@ -311,7 +307,7 @@ async function listSources(client: Client, definitions: readonly Definition[]): 
 
 /** Revokes the share, and returns the server's warnings. */
 export async function endShare(
-  client: Client,
+  client: ApiClient,
   { folder, source }: Share,
 ): Promise<readonly string[]> {
   return (await client.deleteGrant({ holder: shareHolder(folder), prefix: source })).warnings;
@@ -323,7 +319,7 @@ export async function endShare(
  * or open the environment to the readers of another folder.
  */
 export async function describeExistingShares(
-  client: Client,
+  client: ApiClient,
   environment: string,
 ): Promise<string[]> {
   const shares = await listShares(client, { readersOf: "*" });

@@ -1,12 +1,8 @@
 // Says before an offboarding which grant its report needs. Administering does not imply reading
 // values, and only values that the caller may read are compared and searched for copies.
 import { commandLine } from "../../../contract/commands/remedy.ts";
-import { checkAll, type PermissionChecker } from "../../../contract/permissions.ts";
-import type { WhoAmIRequest, WhoAmIResponse } from "../../../generated/public-contract.ts";
-
-interface Client extends PermissionChecker {
-  whoAmI(request: WhoAmIRequest): Promise<WhoAmIResponse>;
-}
+import { checkAll } from "../../../contract/permissions.ts";
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 export interface MissingGrant {
   /** It is absent if the caller cannot hold a grant. */
@@ -30,7 +26,7 @@ export const signInAsReader =
 const anySecret = "any-secret";
 
 /** Returns undefined if the caller may read every secret. */
-export async function findMissingGrant(client: Client): Promise<MissingGrant | undefined> {
+export async function findMissingGrant(client: ApiClient): Promise<MissingGrant | undefined> {
   const reading = { action: "holdfast:GetSecretValue", resource: anySecret };
   const [mayRead] = await checkAll(client, [reading]);
   if (mayRead) return undefined;

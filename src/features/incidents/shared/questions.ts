@@ -1,7 +1,7 @@
 // Builds three reports: who can read a secret, who has read it, and which permissions a principal
 // really uses. Each report combines the results of all linked regions. If a region does not
 // respond, the report says so, so that a partial result never looks complete.
-import { listVisibleSyncs, type SyncClient } from "../../environments/shared/visible-syncs.ts";
+import { listVisibleSyncs } from "../../environments/shared/visible-syncs.ts";
 import {
   nearestRegion,
   type Inquiry,
@@ -15,6 +15,7 @@ import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { csvText } from "../../../contract/csv.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 import type { SecretAccess } from "../../../generated/public-contract.ts";
+import { createApiClient } from "../../../contract/api-client.ts";
 
 export async function whoCan(inquiry: Inquiry, secretId: string, asked?: string): Promise<Report> {
   const rows = new Map<string, Row & { readonly Regions: string[] }>();
@@ -70,9 +71,7 @@ export async function whoCan(inquiry: Inquiry, secretId: string, asked?: string)
 
 /** The report has no row for a paused sync, although the destination keeps the earlier copies. */
 async function notePausedSyncs(inquiry: Inquiry, name: string): Promise<void> {
-  const client: SyncClient = {
-    listSyncs: (request = {}) => inquiry.call("", "ListSyncs", request),
-  };
+  const client = createApiClient((operation, request) => inquiry.call("", operation, request));
   const isFolder = name.endsWith("/");
   const filter = isFolder ? { prefix: name } : { secret: name };
   for (const sync of await listVisibleSyncs(client, filter)) {

@@ -20,7 +20,6 @@ import {
   requireCommonProtection,
   requireNoPolicy,
   type EnvironmentSelector,
-  type SetupClient,
 } from "./surroundings.ts";
 import { setupVersionPrefix } from "./setup-version.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
@@ -29,11 +28,8 @@ import { fetchDefinitions } from "../../environments/shared/read-definitions.ts"
 import { reachedAmong } from "../../environments/shared/reach.ts";
 import { planLoginSecret, type LoginChoices, type LoginSecret } from "./login-secret.ts";
 import { lastFolder } from "../../environments/shared/variables.ts";
-import {
-  listVisibleSyncs,
-  type SyncClient,
-  oldPasswordWarning,
-} from "../../environments/shared/visible-syncs.ts";
+import { listVisibleSyncs, oldPasswordWarning } from "../../environments/shared/visible-syncs.ts";
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 const defaultDays = 30;
 
@@ -64,7 +60,7 @@ export interface RotationPlan extends Pick<LoginSecret, "variablesAtAliases" | "
 }
 
 export interface PlanCalls {
-  readonly client: SetupClient & SyncClient;
+  readonly client: ApiClient;
   /**
    * The other environments in the project file that use this folder, each as a list of folders.
    * They have no definition, so the server cannot list them.
@@ -137,7 +133,7 @@ export async function planRotation(
 }
 
 async function planCreation(
-  client: SetupClient,
+  client: ApiClient,
   { name, text }: LoginSecret,
   passwordSecrets: readonly string[],
 ): Promise<SecretChange> {
@@ -180,7 +176,7 @@ async function proveInOtherEnvironments(
   return notes;
 }
 
-async function warnOfSyncs(client: SyncClient, secret: string): Promise<string[]> {
+async function warnOfSyncs(client: ApiClient, secret: string): Promise<string[]> {
   const copies = (await listVisibleSyncs(client, { secret })).map(
     ({ name, prefix, destination }) => `The sync ${name} copies ${prefix} to ${destination}.`,
   );

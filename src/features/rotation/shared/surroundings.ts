@@ -5,18 +5,14 @@
 // can rotate, called the login's secret. The checks in this file reject the set-up if the password
 // would lose a resource policy in that move, or if the secrets that now hold it disagree on the KMS
 // key or on a tag's value. Nothing in this file changes a secret.
-import type {
-  GetEnvironmentResponse,
-  ListEnvironmentsRequest,
-  ListEnvironmentsResponse,
-} from "../../../generated/public-contract.ts";
 import { foldersIn, secretIn } from "../../environments/shared/load.ts";
 import type { Protection } from "../../environments/shared/changes.ts";
-import { commonProtection, type Describer } from "../../environments/shared/carried-settings.ts";
+import { commonProtection } from "../../environments/shared/carried-settings.ts";
 import { hasVariables } from "../../environments/shared/variables.ts";
-import { unreadableAmong, type PermissionChecker } from "../../../contract/permissions.ts";
+import { unreadableAmong } from "../../../contract/permissions.ts";
 import { SetupRejected } from "../../environments/shared/login-account.ts";
 import type { Sources } from "../../environments/shared/what-if.ts";
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 /** Selects an environment by its name or, if it has no definition, by its folders. */
 export interface EnvironmentSelector {
@@ -24,19 +20,12 @@ export interface EnvironmentSelector {
   readonly folders?: readonly string[];
 }
 
-export interface SetupClient extends Describer, PermissionChecker {
-  getEnvironment(
-    request: EnvironmentSelector & { view: "secrets" | "sources" },
-  ): Promise<GetEnvironmentResponse>;
-  listEnvironments(request: ListEnvironmentsRequest): Promise<ListEnvironmentsResponse>;
-}
-
 /**
  * Reads an environment's stored values. Returns undefined unless the caller may read all of them.
  * This function checks the permissions before it reads, because a denied read can raise an alarm.
  */
 export async function readSources(
-  client: SetupClient,
+  client: ApiClient,
   environment: EnvironmentSelector,
 ): Promise<Sources | undefined> {
   const listed = foldersIn(await client.getEnvironment({ ...environment, view: "secrets" }));
@@ -56,7 +45,7 @@ export async function readSources(
 }
 
 /** Rejects the set-up if a secret has a resource policy, which the login's secret would lack. */
-export async function requireNoPolicy(client: SetupClient, names: Iterable<string>): Promise<void> {
+export async function requireNoPolicy(client: ApiClient, names: Iterable<string>): Promise<void> {
   for (const secretId of new Set(names)) {
     const { resourcePolicy } = await client.getResourcePolicy({ secretId });
     if (!resourcePolicy) continue;
@@ -72,7 +61,7 @@ export async function requireNoPolicy(client: SetupClient, names: Iterable<strin
  * hold its password. Rejects the set-up if those secrets disagree on the key or on a tag's value.
  */
 export async function requireCommonProtection(
-  client: SetupClient,
+  client: ApiClient,
   passwordSecrets: readonly string[],
 ): Promise<Protection> {
   const protection = await commonProtection(client, passwordSecrets);

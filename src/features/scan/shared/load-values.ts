@@ -1,5 +1,4 @@
 // Reads the values for a scan with the caller's permissions, and records what it could not read.
-import type { OperationMethods } from "../../../generated/public-contract.ts";
 import { markFor } from "../../../contract/value-marks.ts";
 import { markIn, sensitivityOf } from "../../../contract/sensitive.ts";
 import { describeIfAllowed, isLeased, leasedReason } from "../../../contract/skip-leased.ts";
@@ -14,12 +13,10 @@ import {
 import { absoluteId, folderOf, type Reference } from "../../../contract/references.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 import { checkAll } from "../../../contract/permissions.ts";
+import type { ApiClient } from "../../../contract/api-client.ts";
 
 export interface LoadDeps {
-  readonly client: Pick<
-    OperationMethods,
-    "listSecrets" | "listFolder" | "checkPermissions" | "describeSecret" | "getSecretValue"
-  >;
+  readonly client: ApiClient;
   readonly concurrency: number;
   /** The code of an error that concerns one request. Rethrows any other, such as an outage. */
   readonly codeOf: (error: unknown) => string;

@@ -15,12 +15,10 @@ import { evaluate, Evaluator } from "../../../../src/features/environments/share
 import type { LoadedFolder } from "../../../../src/features/environments/shared/load.ts";
 import { withUses } from "../../../../src/features/environments/shared/outside.ts";
 import { preparePromotion } from "../../../../src/features/environments/shared/promotion.ts";
-import {
-  prepareRename,
-  type Describer,
-} from "../../../../src/features/environments/shared/carried-settings.ts";
+import { prepareRename } from "../../../../src/features/environments/shared/carried-settings.ts";
 import { resultsOf } from "../../../../src/features/environments/shared/results.ts";
 import { variablesOf } from "../../../../src/features/environments/shared/variables.ts";
+import type { ApiClient } from "../../../../src/contract/api-client.ts";
 
 function folder(values: Record<string, string>, state: object = {}, prefix = "dev/"): LoadedFolder {
   const secrets = Object.entries(values).map(([name, value]) => ({
@@ -86,7 +84,7 @@ describe("a plan for an environment", () => {
   it("renames variables only if their key, tags and policy can follow", async () => {
     const rename = (described: (id: string) => object, state?: object) => {
       const respond = async ({ secretId }: { secretId: string }) => described(secretId);
-      const reader = { describeSecret: respond, getResourcePolicy: respond } as Describer;
+      const reader = { describeSecret: respond, getResourcePolicy: respond } as ApiClient;
       return prepareRename(reader, variablesIn(folder({ A: "1", B: "1" }, state)));
     };
     const team = { key: "team", value: "a" };

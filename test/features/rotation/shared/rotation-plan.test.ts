@@ -8,9 +8,9 @@ import {
   type RotationPlan,
 } from "../../../../src/features/rotation/shared/rotation-setup.ts";
 import { setUp } from "../../../../src/features/rotation/shared/apply-setup.ts";
-import type { SetupClient } from "../../../../src/features/rotation/shared/surroundings.ts";
 import type { RotationFinding } from "../../../../src/generated/public-contract.ts";
 import type { PlanCalls } from "../../../../src/features/rotation/shared/rotation-setup.ts";
+import type { ApiClient } from "../../../../src/contract/api-client.ts";
 
 const password = "first-password";
 const urlOf = (pair = `app:${password}`, at = "127.0.0.1/shop") => `postgres://${pair}@${at}`;
@@ -22,7 +22,7 @@ const keywords = (written: string) => `host=127.0.0.1 user=app password=${writte
 const [elsewhere, alternating] = ["127.0.0.2/reports", { superuser: "admin" }];
 
 type Values = Record<string, string>;
-type Choices = RotationChoices & { shared?: Values; client?: Partial<SetupClient> };
+type Choices = RotationChoices & { shared?: Values; client?: Partial<ApiClient> };
 
 function folderOf(prefix: string, values: Values) {
   const secrets = Object.entries(values).map(([word, value]) => ({
