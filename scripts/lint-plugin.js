@@ -1,5 +1,5 @@
 // Project lint rules, in the ESLint plugin format that oxlint loads.
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { basename, dirname, relative, resolve } from "node:path";
 
 /** @typedef {Parameters<import("oxlint/plugins-dev").RuleTester["run"]>[1]} Rule */
@@ -138,6 +138,41 @@ export default {
           ImportDeclaration: check,
           ImportExpression: check,
           ExportNamedDeclaration: check,
+        };
+      },
+    },
+
+    "declared-hooks": {
+      meta: {
+        schema: [],
+        messages: {
+          undeclared: "Add {{hook}} to `calls` in this feature's feature.ts.",
+          unused: "This feature does not call {{hook}}.",
+          hidden: "Write `extensions.NAME`, so that the linter sees which hook this is.",
+        },
+      },
+      create(context) {
+        const own = featureOf(context.filename) ?? "";
+        return {
+          /** @param {any} name */
+          "Identifier[name='extensions']"(name) {
+            const node = name.parent.property === name ? name.parent : name;
+            const { parent } = node;
+            // Code may take all extensions out of the dependencies, or copy them.
+            if (parent.shorthand || parent.id === node || parent.type === "SpreadElement") return;
+            const hook = parent.object === node && !parent.computed ? nameOf(parent) : undefined;
+            if (hook === undefined) context.report({ node, messageId: "hidden" });
+            else if (hook !== "requirements" && !readDeclared(own, "calls").includes(hook)) {
+              context.report({ node, messageId: "undeclared", data: { hook } });
+            }
+          },
+          /** @param {any} node */
+          "CallExpression[callee.name='defineFeature'] Property[key.name='calls'] Literal"(node) {
+            const use = RegExp(`\\bextensions\\s*\\.${node.value}\\b`);
+            const files = globSync(resolve(src, "features", own, "**/*.ts"));
+            if (files.some((file) => use.test(readFileSync(file, "utf8")))) return;
+            context.report({ node, messageId: "unused", data: { hook: node.value } });
+          },
         };
       },
     },
@@ -313,8 +348,12 @@ function featureOf(file) {
 
 /** The folders of the features in a feature's `needs`. @param {string} feature */
 function needsOf(feature) {
+  return readDeclared(feature, "needs").map((name) => name.replace(/[A-Z]/g, "-$&").toLowerCase());
+}
+
+/** @param {string} feature @param {"needs" | "calls"} field @returns {string[]} */
+function readDeclared(feature, field) {
   const file = resolve(src, "features", feature, "feature.ts");
-  const [, names = ""] =
-    /needs: \[(.*?)\]/s.exec(existsSync(file) ? readFileSync(file, "utf8") : "") ?? [];
-  return names.split(",").map((name) => name.trim().replace(/[A-Z]/g, "-$&").toLowerCase());
+  const text = existsSync(file) ? readFileSync(file, "utf8") : "";
+  return RegExp(`${field}: \\[(.*?)\\]`, "s").exec(text)?.[1]?.match(/\w+/g) ?? [];
 }

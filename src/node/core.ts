@@ -21,7 +21,6 @@ import { findExpiringSecrets } from "../core/services/secrets/expiring-secrets.t
 const feature = defineFeature({
   name: "core",
   requirements: coreRequirements,
-  expiries: [findExpiringCredentials, findExpiringSecrets],
   start(node: AssembledNode) {
     const {
       configuration: { nodeId, firstStartFile },
@@ -48,6 +47,7 @@ const feature = defineFeature({
     return {
       handlers: { ...coreHandlers, ...nodeHandlers, ...health.handlers },
       checks: createCoreChecks(),
+      hooks: { expiries: [findExpiringCredentials, findExpiringSecrets] },
       servePeer: (request: ReceivedRequest) =>
         isSealProposal(request)
           ? serveSealProposal(raft, request)

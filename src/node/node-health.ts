@@ -9,6 +9,7 @@ import { statusOf, type OpenedNode } from "./node-status.ts";
 export function nodeHealth(node: OpenedNode): RegionHealth {
   return new RegionHealth({
     status: () => statusOf(node),
+    checks: () => node.features.all("checks"),
     report: (freshness) => reportOf(node, freshness),
   });
 }

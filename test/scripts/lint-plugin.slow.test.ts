@@ -121,6 +121,26 @@ describe("the linter", () => {
     assert.deepEqual(await reported("layers", "features/own/feature.ts", lines), internal);
   });
 
+  it("lets a feature call only the hooks that it declares, and declare no others", async () => {
+    const wrong = [
+      "deps.extensions.otherRegions?.isPrimaryIn(region, name);",
+      "const { findSilenced } = deps.extensions;",
+      "const all = deps.extensions;",
+      '"watchAccess",',
+    ];
+    const lines = [
+      "const { extensions } = deps;",
+      "extensions.holdings?.length;",
+      "deps.extensions.requirements;",
+      ...wrong.slice(0, -1),
+      'export const own = defineFeature({ calls: ["holdings",',
+      ...wrong.slice(-1),
+      "] });",
+    ];
+
+    assert.deepEqual(await reported("declared-hooks", "features/own/feature.ts", lines), wrong);
+  });
+
   for (const client of ["cli", "console"]) {
     it(`lets src/${client} import only the shared code of a feature`, async () => {
       const server = ['import "../features/undo/api.ts";', 'import "../features/undo/a.ts";'];

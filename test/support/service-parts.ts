@@ -10,8 +10,11 @@ import { withReadingAdministrator } from "./reading-administrator.ts";
 import { ToldTrail } from "./told-trail.ts";
 import { CallCounts } from "../../src/core/services/notes/call-counts.ts";
 import type { ServicesWithUsage } from "../../src/core/services/notes/access-report.ts";
-import { extensionsOf } from "../../src/core/feature/feature.ts";
+import { extend, extensionsOf } from "../../src/core/feature/feature.ts";
 import { features } from "../../src/node/features.ts";
+import { NodeReads } from "../../src/features/environments/cached-reads.ts";
+import { createEnvironmentHooks } from "../../src/features/environments/feature.ts";
+import { statelessHooks } from "./stateless-hooks.ts";
 
 type Own = "group" | "membership" | "keys" | "clock" | "entropy" | "identity";
 
@@ -21,6 +24,7 @@ export interface ServedNode extends Pick<ServiceDeps, Own> {
 
 export interface ServedParts extends ServicesWithUsage {
   readonly trail: ToldTrail;
+  readonly environmentReads: NodeReads;
 }
 
 const usualLimits = { versions: 100, labels: 20, tags: 50 } as const;
@@ -32,12 +36,16 @@ export function servicePartsOf(
 ): ServedParts {
   const { group, clock, entropy, identity } = own;
   const view = () => withReadingAdministrator(group.view);
+  const environmentReads = new NodeReads(clock);
+  const extensions = extensionsOf(features);
+  extend(extensions, { ...statelessHooks, environments: createEnvironmentHooks(environmentReads) });
   return {
     ...own,
     sendToMember: () => Promise.reject(refuseCall("timed_out", {})),
     accessNotes: new AccessNotes(clock),
     callCounts: new CallCounts(clock, () => `${nodeId}/${randomUUID()}`),
-    extensions: extensionsOf(features),
+    extensions,
+    environmentReads,
     trail: new ToldTrail(),
     ownCa: () => "",
     functionRules: { builtIn: builtInFunctionNames, plainOnLoopback: true, hosts: undefined },

@@ -13,7 +13,7 @@ import { NodeMetrics, type Metric } from "../observability/node-metrics.ts";
 import type { Caller } from "../services/authorization/caller.ts";
 import type { Handlers, HandlersFor } from "../services/operation-call.ts";
 import { type StreamName, type OperationName, operations } from "../../contract/operations.ts";
-import type { Checks, SecretKind, Holdings, Extensions, Served } from "../services/extensions.ts";
+import type { Checks, Extensions, Hooks, Served } from "../services/extensions.ts";
 import type { StatusResponse } from "../../generated/public-contract.ts";
 import type { NodeHealth } from "../transport/https/monitoring.ts";
 import type { NodeReport } from "../../contract/health/finding.ts";
@@ -24,12 +24,11 @@ import { TrustedProxies } from "../api/auth/client-address.ts";
 import type { RouteHandler } from "../transport/https/listen.ts";
 import type { MisdirectedWrites } from "../api/misdirected-writes.ts";
 import type { StoredTable } from "../storage/codecs/record-table.ts";
-import type { FindConditions } from "../services/conditions.ts";
 import type { RequirementTable, PendingRequirements } from "../services/requirements.ts";
 import type { StateKind, storedState } from "../../contract/stored-state.ts";
 import type { CheckOf } from "../../contract/health/checks.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { FindExpiries } from "../services/expiries.ts";
+import { assert } from "../../base/assert.ts";
 
 /** What a feature is built from. `Config` is the part of the configuration that it reads. */
 export interface NodeParts<Config = object> extends ServiceJobDeps {
@@ -53,11 +52,7 @@ export interface Running {
   readonly streams?: Partial<Record<StreamName, Stream>>;
   readonly checks?: Checks;
   readonly metrics?: readonly Metric[];
-  /** By owning service. */
-  readonly secretKinds?: Readonly<Record<string, SecretKind>>;
-  readonly holdings?: Holdings;
-  readonly otherRegions?: Extensions["otherRegions"];
-  readonly applicationKeys?: Extensions["applicationKeys"];
+  readonly hooks?: Hooks;
   /** Further fields of `Status`, of `/healthz`, and of the report that the health checks read. */
   readonly status?: () => Partial<StatusResponse>;
   readonly health?: () => Partial<NodeHealth>;
@@ -103,18 +98,13 @@ export interface WebConsole {
 
 export interface Feature<Node = never> {
   readonly name: string;
-  /** The features whose code it imports. They come earlier in the list. */
+  /** The features whose code it imports, also in `shared/`. They come earlier in the list. */
   readonly needs?: readonly Feature[];
+  /** The hooks that its own code calls. Only a hook can reach a later feature. */
+  readonly calls?: readonly (keyof Hooks)[];
   /** One for each operation and stream that it serves. */
   readonly requirements?: Partial<Extensions["requirements"]>;
   readonly tables?: Readonly<Record<string, StoredTable>>;
-  readonly conditions?: FindConditions;
-  /** The kinds that it adds to the list of what expires. */
-  readonly expiries?: readonly FindExpiries[];
-  readonly watchAccess?: Extensions["watchAccess"];
-  readonly findSilenced?: Extensions["findSilenced"];
-  readonly environments?: Extensions["environments"];
-  readonly isSyncStopped?: Extensions["isSyncStopped"];
   /** Synchronous, so that no job or call runs before every feature has started. */
   readonly start: (node: Node) => Running;
 }
@@ -167,7 +157,7 @@ export function tablesOf(features: readonly Feature[]): readonly StoredTable[] {
   return features.flatMap(({ tables = {} }) => Object.values(tables));
 }
 
-/** What the features declare. The rest is added as they start. */
+/** The result has no hooks yet. `extend` adds those of each feature that has started. */
 export function extensionsOf(features: readonly Feature[]): Extensions {
   const unimplemented = (operation: string) => () => {
     throw refuseCall("operation_unimplemented", { operation });
@@ -176,28 +166,14 @@ export function extensionsOf(features: readonly Feature[]): Extensions {
     ...Object.keys(operations).map((name) => [name, unimplemented(name)]),
     ...features.flatMap((each) => Object.entries(each.requirements ?? {})),
   ]) as Extensions["requirements"];
-  const conditions = features.flatMap((each) => each.conditions ?? []);
-  return {
-    requirements,
-    conditions,
-    expiries: features.flatMap((each) => each.expiries ?? []),
-    watchAccess: features.find((each) => each.watchAccess)?.watchAccess,
-    findSilenced: features.find((each) => each.findSilenced)?.findSilenced,
-    environments: features.find((each) => each.environments)?.environments,
-    secretKinds: new Map(),
-    holdings: [],
-    isSyncStopped: features.find(({ isSyncStopped }) => isSyncStopped)?.isSyncStopped,
-    otherRegions: undefined,
-    applicationKeys: undefined,
-    checks: [],
-  };
+  return { requirements };
 }
 
-export function extend(extensions: Extensions, running: Running): void {
-  const { secretKinds = {}, holdings, otherRegions, applicationKeys, checks } = running;
-  extensions.otherRegions ??= otherRegions;
-  extensions.applicationKeys ??= applicationKeys;
-  for (const [owner, kind] of Object.entries(secretKinds)) extensions.secretKinds.set(owner, kind);
-  if (holdings !== undefined) extensions.holdings.push(holdings);
-  if (checks !== undefined) extensions.checks.push(checks);
+export function extend(extensions: Extensions, hooks: Hooks = {}): void {
+  for (const [name, hook] of Object.entries(hooks) as [keyof Hooks, unknown][]) {
+    const earlier = extensions[name];
+    const isList = Array.isArray(hook);
+    assert(isList || earlier === undefined, `only one feature supplies ${name}`);
+    Object.assign(extensions, { [name]: isList ? [earlier ?? [], hook].flat() : hook });
+  }
 }

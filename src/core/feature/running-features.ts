@@ -15,7 +15,7 @@ export class RunningFeatures {
       }
       const running = feature.start(node);
       Object.assign(this.handlers, running.handlers);
-      extend(node.services.extensions, running);
+      extend(node.services.extensions, running.hooks);
       this.#started.set(feature, running);
     }
   }

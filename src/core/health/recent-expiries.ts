@@ -34,7 +34,7 @@ export class RecentExpiries {
 
   async #scan({ group, clock, extensions }: ServiceDeps, reports: Evidence["reports"]) {
     const scan = { view: group.view, now: group.stateTime(), reports, examined: 0 };
-    const entries = await listExpiries(extensions.expiries, scan);
+    const entries = await listExpiries(extensions.expiries ?? [], scan);
     this.#last = { entries, atMs: clock.monotonicMs(), examined: scan.examined };
   }
 }

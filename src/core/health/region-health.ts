@@ -24,10 +24,12 @@ import { nodeCaller } from "../services/node-caller.ts";
 import type { OperationCall, HandlersFor } from "../services/operation-call.ts";
 import { queryMember, responseOf } from "../services/reports/member-queries.ts";
 import { isMet, own, required, type RequirementTable } from "../services/requirements.ts";
-import type { Evidence } from "../services/extensions.ts";
+import type { Checks, Evidence } from "../services/extensions.ts";
 
 export interface HealthDeps {
   readonly status: () => StatusResponse;
+  /** Returns the checks of every feature. */
+  readonly checks: () => readonly Checks[];
   /** Returns this node's own report. */
   readonly report: (freshness: Freshness) => Promise<NodeReport>;
 }
@@ -123,7 +125,7 @@ export class RegionHealth {
 
   async evaluate({ deps, caller }: Call, reports: Evidence["reports"]): Promise<Finding[]> {
     const verdicts = await Promise.all(
-      deps.extensions.checks.map((each) => each({ deps, caller, reports })),
+      this.#deps.checks().map((each) => each({ deps, caller, reports })),
     );
     const byCheck = new Map<string, Verdict>();
     for (const [check, [problems, allIsWell]] of verdicts.flatMap(Object.entries<Verdict>)) {

@@ -1,8 +1,6 @@
-// Declares the hooks through which the core's services call features. The core names no feature, so
-// it does not depend on which features a node has. Features add some hooks only when they start,
-// which is why a service looks a hook up each time that it serves a call.
-//
-// A feature supplies its hooks through the interfaces in core/feature/feature.ts.
+// Declares the hooks through which the core calls features, and a feature calls a later one. The
+// core names no feature, so it does not depend on which features a node has. A hook exists only
+// once its feature has started, so look it up each time that you serve a call.
 import type { CallName, OperationName, ResponseOf, RequestOf } from "../../contract/operations.ts";
 import type {
   RequirementTable,
@@ -29,27 +27,32 @@ import type { Sync } from "../../generated/record-types.ts";
 /** Every operation and stream, including those between nodes. */
 export type Served = CallName | OperationName;
 
-export interface Extensions {
+/**
+ * A feature supplies hooks in `Running.hooks`, and names those that it calls in `Feature.calls`.
+ * Any number of features may add to a list. Every other hook has at most one supplier.
+ */
+export interface Hooks {
+  /** Lasting problems that webhooks announce, such as an overdue rotation. */
+  readonly conditions?: readonly FindConditions[];
+  /** The kinds of things that expire. */
+  readonly expiries?: readonly FindExpiries[];
+  readonly secretKinds?: readonly SecretKind[];
+  readonly holdings?: readonly Holdings[];
+  readonly environments?: Environments | undefined;
+  readonly watchAccess?: WatchAccess;
+  readonly findSilenced?: FindSilenced;
+  /** Whether a sync is paused or failing. */
+  readonly isSyncStopped?: (deps: ServiceDeps, sync: Sync) => boolean;
+  readonly applicationKeys?: ApplicationKeys;
+  readonly otherRegions?: OtherRegions;
+}
+
+export interface Extensions extends Hooks {
   /**
    * Gives the permissions that each operation requires. If no feature serves an operation, its
    * entry throws `operation_unimplemented`.
    */
   readonly requirements: RequirementTable<Served, PendingRequirements>;
-  readonly conditions: readonly FindConditions[];
-  readonly expiries: readonly FindExpiries[];
-  /** Each key is a secret's owning service, which identifies the kind of the secret. */
-  readonly secretKinds: Map<string, SecretKind>;
-  readonly holdings: Holdings[];
-  /** Whether a sync is paused or failing. Only the feature of syncs supplies it. */
-  readonly isSyncStopped: ((deps: ServiceDeps, sync: Sync) => boolean) | undefined;
-  /** Replication sets this hook when it starts. */
-  otherRegions: OtherRegions | undefined;
-  /** The encryption feature sets this hook when it starts. */
-  applicationKeys: ApplicationKeys | undefined;
-  readonly watchAccess: WatchAccess | undefined;
-  readonly findSilenced: FindSilenced | undefined;
-  readonly checks: Checks[];
-  readonly environments: Environments | undefined;
 }
 
 /**
@@ -130,6 +133,8 @@ export interface Environments {
  * A kind of secret whose value is produced for each reader: contract/secret-kinds.ts lists them.
  */
 export interface SecretKind {
+  /** Every secret of this kind has this owning service. */
+  readonly owningService: string;
   read(
     call: OperationCall,
     secret: SecretRecord,
@@ -164,8 +169,9 @@ export interface SecretKind {
   exposureOf(secret: SecretRecord): string | undefined;
 }
 
-export function kindOf({ extensions }: ServiceDeps, secret: SecretRecord): SecretKind | undefined {
-  return extensions.secretKinds.get(owningServiceOf(secret) ?? "");
+export function kindOf(kinds: Hooks["secretKinds"], secret: SecretRecord): SecretKind | undefined {
+  const owner = owningServiceOf(secret);
+  return kinds?.find(({ owningService }) => owningService === owner);
 }
 
 export interface KeyPlan {

@@ -27,7 +27,6 @@ export const backups = defineFeature({
   name: "backups",
   requirements,
   tables: backupTables,
-  conditions: failedBackup,
   start(node: Node) {
     const { configuration, raft, clock } = node;
     const { clusterId, region, nodeId, backup: settings } = configuration;
@@ -48,6 +47,7 @@ export const backups = defineFeature({
     const reported = { configuration, node: raft, clock };
     return {
       streams: { CreateBackup: (caller: Caller) => onRequest.create(caller) },
+      hooks: { conditions: [failedBackup] },
       metrics: backupMetrics(reported),
       status() {
         const backup = backupStatusOf(reported);

@@ -16,6 +16,7 @@ import { VersionJob, type VersionJobDeps } from "./version-job.ts";
 export const encryption = defineFeature({
   name: "encryption",
   needs: [grants],
+  calls: ["otherRegions"],
   requirements: encryptionRequirements,
   start: (node: NodeParts) =>
     startEncryption({
@@ -27,7 +28,7 @@ export const encryption = defineFeature({
 
 export interface RunningEncryption extends Running {
   readonly handlers: HandlersFor<OperationOf<"Encryption"> | "NoteKeyUse">;
-  readonly applicationKeys: KeyLife;
+  readonly hooks: { readonly applicationKeys: KeyLife };
   readonly checks: Checks<"keys">;
   readonly provides: VersionJob;
 }
@@ -43,7 +44,7 @@ export function startEncryption(deps: KeyUsesDeps & VersionJobDeps): RunningEncr
       DeleteKeyGrant: deleteKeyGrant,
       NoteKeyUse: noteKeyUse,
     },
-    applicationKeys: new KeyLife(deps.services, job),
+    hooks: { applicationKeys: new KeyLife(deps.services, job) },
     checks: keyChecks(deps.backup),
     provides: job,
     close: () => Promise.all([job.close(), uses.close()]),

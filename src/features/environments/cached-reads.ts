@@ -12,6 +12,7 @@
 // For example, the first read of `shop/prod/` by role/api caches a snapshot and a response. Further
 // sessions of role/api get that response. A read by user/ann reuses only the snapshot, and
 // authorizes each secret for her. A write to `shop/prod/PORT` invalidates all of these entries.
+import type { Clock } from "../../base/clock.ts";
 import { policyAction } from "../../contract/operations.ts";
 import type { Metric } from "../../core/observability/node-metrics.ts";
 import {
@@ -19,7 +20,7 @@ import {
   type Authorize,
 } from "../../core/services/authorization/authorization.ts";
 import type { RequestSubject } from "../../core/services/authorization/caller.ts";
-import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
+import { requireKeyring } from "../../core/services/deps.ts";
 import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
 import { Admission } from "./admission.ts";
 import { buildCacheKeys, buildSnapshotKey, type CacheableRequest } from "./cache-keys.ts";
@@ -27,22 +28,14 @@ import { ReadCache, type Validity } from "./read-cache.ts";
 import { withSnapshot } from "./resolution.ts";
 import { takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
 
-interface NodeReads {
-  readonly cache: ReadCache;
+/** A node's cache, and its queue of uncached reads. */
+export class NodeReads {
+  readonly cache = new ReadCache();
   readonly admission: Admission;
-}
 
-/** One process may run several nodes. A node's `deps.access` object identifies it in this map. */
-const byNode = new WeakMap<object, NodeReads>();
-
-/** Returns the node's cache and its queue of uncached reads, and creates them on first use. */
-export function getNodeReads({ access, clock }: ServiceDeps): NodeReads {
-  let reads = byNode.get(access);
-  if (reads === undefined) {
-    reads = { cache: new ReadCache(), admission: new Admission(clock) };
-    byNode.set(access, reads);
+  constructor(clock: Clock) {
+    this.admission = new Admission(clock);
   }
-  return reads;
 }
 
 interface Read<Result> extends CacheableRequest {
@@ -53,6 +46,7 @@ interface Read<Result> extends CacheableRequest {
 }
 
 export async function readThroughCache<Result extends object>(
+  { cache, admission }: NodeReads,
   call: OperationCall,
   read: Read<Result>,
 ): Promise<Result> {
@@ -60,18 +54,22 @@ export async function readThroughCache<Result extends object>(
   // A simulated call has its own `authorize`, which must see every decision and may decide
   // differently. Such a call therefore neither uses nor fills the cache.
   if (deps.isSimulated) return withSnapshot(call, read.target, (each) => read.run(call, each));
-  const cached = lookUp(call, read);
+  const cached = lookUp(cache, call, read);
   if (cached !== undefined) return cached;
   // This call must not join an equal read that is in progress, because that read may have begun
   // before a write that this caller must see. It looks in the cache again when its turn comes.
-  const readInTurn = async (): Promise<Result> => lookUp(call, read) ?? readAndStore(call, read);
+  const readInTurn = async (): Promise<Result> =>
+    lookUp(cache, call, read) ?? readAndStore(cache, call, read);
   // The queue limits the memory of waiting requests. Four bytes a character is an estimate.
   const requestBytes = 4 * (read.variant.length + String(read.target).length);
-  return getNodeReads(deps).admission.run(caller, requestBytes, readInTurn);
+  return admission.run(caller, requestBytes, readInTurn);
 }
 
-function lookUp<Result>(call: OperationCall, read: Read<Result>): Result | undefined {
-  const { cache } = getNodeReads(call.deps);
+function lookUp<Result>(
+  cache: ReadCache,
+  call: OperationCall,
+  read: Read<Result>,
+): Result | undefined {
   const keys = buildCacheKeys(call, read);
   if (keys === undefined) return undefined;
   const conditionKeys = cache.get(call, keys.forConditions)?.conditionKeys;
@@ -85,10 +83,10 @@ function lookUp<Result>(call: OperationCall, read: Read<Result>): Result | undef
 }
 
 async function readAndStore<Result extends object>(
+  cache: ReadCache,
   call: OperationCall,
   read: Read<Result>,
 ): Promise<Result> {
-  const { cache } = getNodeReads(call.deps);
   cache.misses += 1;
   const keysAtStart = buildCacheKeys(call, read);
   const { tracked, consulted, subject, allowed } = trackCall(call);
@@ -96,7 +94,7 @@ async function readAndStore<Result extends object>(
   // snapshots is valid.
   let validity: Validity = { mark: -1, sources: [] };
   const take = async (): Promise<Snapshot> => {
-    const taken = await findOrTakeSnapshot(call, read.target);
+    const taken = await findOrTakeSnapshot(cache, call, read.target);
     validity = taken;
     return taken.snapshot;
   };
@@ -150,10 +148,10 @@ function reportAccessRequest({ caller }: OperationCall, statement: string | unde
 }
 
 async function findOrTakeSnapshot(
+  cache: ReadCache,
   call: OperationCall,
   target: Target,
 ): Promise<Validity & { snapshot: Snapshot }> {
-  const { cache } = getNodeReads(call.deps);
   const key = buildSnapshotKey(call, target);
   const known = cache.get(call, key);
   if (known?.snapshot) return { ...known, snapshot: known.snapshot };
@@ -190,8 +188,7 @@ function addReads({ caller: { subject } }: OperationCall, reads: RequestSubject[
   if (subject && reads) subject.reads = subject.reads ? [...subject.reads, ...reads] : reads;
 }
 
-export function readMetrics(deps: ServiceDeps): readonly Metric[] {
-  const { cache, admission } = getNodeReads(deps);
+export function readMetrics({ cache, admission }: NodeReads): readonly Metric[] {
   return [
     {
       name: "holdfast_environment_reads_total",

@@ -13,7 +13,7 @@ import {
   type PartialRequest,
   type Requirements,
 } from "../../core/services/requirements.ts";
-import { readThroughCache } from "./cached-reads.ts";
+import { readThroughCache, type NodeReads } from "./cached-reads.ts";
 import { toReadEnvironment, toSeeDefinition, noteEnvironmentRead } from "./definitions.ts";
 import { foldersNamedBy, type Target } from "./snapshot.ts";
 import { Views } from "./views.ts";
@@ -49,31 +49,33 @@ export const toGetEnvironment: Requirements<"GetEnvironment"> = (scope, request)
   return [...toReadEnvironment(scope, name), toListAny];
 };
 
-export const getEnvironment: Handler<"GetEnvironment"> = async (call, request) => {
-  const target = chooseTarget(call, request);
-  if (target.length === 0) throw refuseCall("invalid_name", {});
-  const { view = "values", only, overridden } = request;
-  const result = await readThroughCache(call, {
-    target,
-    variant: JSON.stringify([view, only, overridden]),
-    run: async (tracked, snapshot) => {
-      const views = new Views(tracked, snapshot);
-      const response = await views[view](request);
-      // Clients of 0.9.0 test this field.
-      return { ...response, isUpgraded: true };
-    },
-    // Do not cache listings or partial results. They name authors and the access that the caller
-    // may request, which the cache key does not cover.
-    isReusable: ({ folders = [] }) =>
-      returnsValues(view) && !folders.some((each) => each.isPartial),
-  });
-  if (typeof target === "string" && returnsValues(view)) noteEnvironmentRead(call, target);
-  // Callers share a cached response, so what concerns only this one is added to a copy.
-  const tokenFolder = findTokenFolder(call);
-  const isOwn = (folder: string): boolean =>
-    foldersNamedBy(target).some((each) => each.startsWith(folder));
-  return tokenFolder === undefined || isOwn(tokenFolder) ? result : { ...result, tokenFolder };
-};
+export function getEnvironment(reads: NodeReads): Handler<"GetEnvironment"> {
+  return async (call, request) => {
+    const target = chooseTarget(call, request);
+    if (target.length === 0) throw refuseCall("invalid_name", {});
+    const { view = "values", only, overridden } = request;
+    const result = await readThroughCache(reads, call, {
+      target,
+      variant: JSON.stringify([view, only, overridden]),
+      run: async (tracked, snapshot) => {
+        const views = new Views(tracked, snapshot);
+        const response = await views[view](request);
+        // Clients of 0.9.0 test this field.
+        return { ...response, isUpgraded: true };
+      },
+      // Do not cache listings or partial results. They name authors and the access that the caller
+      // may request, which the cache key does not cover.
+      isReusable: ({ folders = [] }) =>
+        returnsValues(view) && !folders.some((each) => each.isPartial),
+    });
+    if (typeof target === "string" && returnsValues(view)) noteEnvironmentRead(call, target);
+    // Callers share a cached response, so what concerns only this one is added to a copy.
+    const tokenFolder = findTokenFolder(call);
+    const isOwn = (folder: string): boolean =>
+      foldersNamedBy(target).some((each) => each.startsWith(folder));
+    return tokenFolder === undefined || isOwn(tokenFolder) ? result : { ...result, tokenFolder };
+  };
+}
 
 function findTokenFolder({ deps, caller: { principal } }: CallerInState): string | undefined {
   if (!isServiceTokenUser(principal.arn)) return undefined;

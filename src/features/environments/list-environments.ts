@@ -9,7 +9,7 @@ import { planUntilApplied } from "../../core/services/change-records.ts";
 import type { Handler } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
-import { getNodeReads } from "./cached-reads.ts";
+import type { NodeReads } from "./cached-reads.ts";
 import { checkEnvironment } from "./problems.ts";
 import {
   findDefinition,
@@ -24,49 +24,55 @@ const pageSize = 100;
 /** With `check`, a page ends after this time, as soon as it has at least one environment. */
 const checkingMs = 500;
 
-export const listEnvironments: Handler<"ListEnvironments"> = async (call, request) => {
-  // The empty prefix matches every environment.
-  const { prefix: wanted = "", source } = request;
-  const listing = { operation: "ListEnvironments", query: [wanted, source] } as const;
-  const lookup = source === undefined ? environmentTerm(wanted) : sourceTerm(source);
-  const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
-  const budget = new PageBudget("ListEnvironments");
-  const environments: NonNullable<ResponseOf<"ListEnvironments">["environments"]>[number][] = [];
-  const cache = new SourceCache();
-  const untilMs = call.deps.clock.monotonicMs() + checkingMs;
-  // A check costs as much as an uncached read, so it waits in the same queue.
-  const checkInTurn = (folder: string) =>
-    getNodeReads(call.deps).admission.run(call.caller, 0, () =>
-      planUntilApplied({}, () => checkEnvironment(call, folder, cache)),
-    );
-  // The cast is safe because this function encrypted the token. The token holds the position of
-  // the last environment that was returned, so it reveals nothing about hidden ones.
-  let after = openPosition(call, listing, request.nextToken) as IndexPlace | undefined;
-  for await (const { name, ...place } of indexedDefinitions(call.deps.group.view, lookup, after)) {
-    if (slices.isOver()) await slices.rest();
-    const prefix = folderOf(name);
-    const secret = prefix.startsWith(wanted) ? findDefinition(call, prefix) : undefined;
-    if (secret === undefined || !maySeeDefinition(call, prefix)) continue;
-    const definitionVersionId = secret.definition?.versionId;
-    const definition = readDefinition(call, secret);
-    const isLate = request.check === true && call.deps.clock.monotonicMs() > untilMs;
-    const isFull = environments.length >= (isLate ? 1 : pageSize);
-    const check = request.check === true && !isFull ? await checkInTurn(prefix) : undefined;
-    const isProtected = secret.definition?.isProtected;
-    const lastReadDate = dayToTime(call.deps.accessNotes.shown(secret).accessedDay);
-    const entry = {
-      prefix,
-      definition,
-      definitionVersionId,
-      isProtected,
-      ...(lastReadDate && { lastReadDate }),
-      ...(check && { check }),
-    };
-    if (isFull || !budget.takes({ environments: [entry] })) {
-      return { environments, nextToken: sealPosition(call, listing, after) };
+export function listEnvironments({ admission }: NodeReads): Handler<"ListEnvironments"> {
+  return async (call, request) => {
+    // The empty prefix matches every environment.
+    const { prefix: wanted = "", source } = request;
+    const listing = { operation: "ListEnvironments", query: [wanted, source] } as const;
+    const lookup = source === undefined ? environmentTerm(wanted) : sourceTerm(source);
+    const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
+    const budget = new PageBudget("ListEnvironments");
+    const environments: NonNullable<ResponseOf<"ListEnvironments">["environments"]>[number][] = [];
+    const cache = new SourceCache();
+    const untilMs = call.deps.clock.monotonicMs() + checkingMs;
+    // A check costs as much as an uncached read, so it waits in the same queue.
+    const checkInTurn = (folder: string) =>
+      admission.run(call.caller, 0, () =>
+        planUntilApplied({}, () => checkEnvironment(call, folder, cache)),
+      );
+    // The cast is safe because this function encrypted the token. The token holds the position of
+    // the last environment that was returned, so it reveals nothing about hidden ones.
+    let after = openPosition(call, listing, request.nextToken) as IndexPlace | undefined;
+    for await (const { name, ...place } of indexedDefinitions(
+      call.deps.group.view,
+      lookup,
+      after,
+    )) {
+      if (slices.isOver()) await slices.rest();
+      const prefix = folderOf(name);
+      const secret = prefix.startsWith(wanted) ? findDefinition(call, prefix) : undefined;
+      if (secret === undefined || !maySeeDefinition(call, prefix)) continue;
+      const definitionVersionId = secret.definition?.versionId;
+      const definition = readDefinition(call, secret);
+      const isLate = request.check === true && call.deps.clock.monotonicMs() > untilMs;
+      const isFull = environments.length >= (isLate ? 1 : pageSize);
+      const check = request.check === true && !isFull ? await checkInTurn(prefix) : undefined;
+      const isProtected = secret.definition?.isProtected;
+      const lastReadDate = dayToTime(call.deps.accessNotes.shown(secret).accessedDay);
+      const entry = {
+        prefix,
+        definition,
+        definitionVersionId,
+        isProtected,
+        ...(lastReadDate && { lastReadDate }),
+        ...(check && { check }),
+      };
+      if (isFull || !budget.takes({ environments: [entry] })) {
+        return { environments, nextToken: sealPosition(call, listing, after) };
+      }
+      environments.push(entry);
+      after = place;
     }
-    environments.push(entry);
-    after = place;
-  }
-  return { environments };
-};
+    return { environments };
+  };
+}

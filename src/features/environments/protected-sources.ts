@@ -53,7 +53,7 @@ export class ProtectedSources {
     const names: string[] = [];
     for await (const { name } of indexedDefinitions(view, protectedTerm)) names.push(name);
     const leasedBySuperuser = new Map<string, string[]>();
-    for (const kind of names.length > 0 ? extensions.secretKinds.values() : []) {
+    for (const kind of names.length > 0 ? (extensions.secretKinds ?? []) : []) {
       for (const [leased, superuser] of await kind.listSuperusers()) {
         leasedBySuperuser.set(superuser, [...(leasedBySuperuser.get(superuser) ?? []), leased]);
       }

@@ -369,7 +369,7 @@ export class Resolution {
   }
 
   #emptyLogin(secret: SecretRecord, chain: Need["chain"]): string {
-    const kind = kindOf(this.#call.deps, secret);
+    const kind = kindOf(this.#call.deps.extensions.secretKinds, secret);
     const absent = kind ? kind.absentKeys(this.#call, secret) : [];
     if (absent === undefined) {
       throw new UnresolvedError(chain, "the leased login has no superuser's secret");

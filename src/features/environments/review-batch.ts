@@ -4,20 +4,22 @@ import type { Environments } from "../../core/services/extensions.ts";
 import { checkBatch } from "./check-batch.ts";
 import { computeEffect } from "./effect.ts";
 import { findUnsharedSources } from "./needs.ts";
-import { guardDryRun } from "./write-guard.ts";
+import { guardDryRun, type WriteGuard } from "./write-guard.ts";
 
-export const reviewBatch: Environments["reviewBatch"] = async (call, request, planned) => {
-  const { checkEnvironments, plainEnvironments = [], dryRun, sourcesOf, withEffect } = request;
-  const lists = plainEnvironments.map(({ folders = [] }) => folders);
-  const checked = checkEnvironments && {
-    hiddenEnvironments: await checkBatch(call, planned, lists),
+export function reviewBatch(guard: WriteGuard): Environments["reviewBatch"] {
+  return async (call, request, planned) => {
+    const { checkEnvironments, plainEnvironments = [], dryRun, sourcesOf, withEffect } = request;
+    const lists = plainEnvironments.map(({ folders = [] }) => folders);
+    const checked = checkEnvironments && {
+      hiddenEnvironments: await checkBatch(call, planned, lists),
+    };
+    if (dryRun !== true) return { ...checked };
+    // A dry run fails as the batch would, unless the client requests a report to decide from.
+    if (!withEffect && !sourcesOf) await guardDryRun(guard, call, planned);
+    return {
+      ...checked,
+      ...(withEffect && { effect: await computeEffect(call, planned, { lists }) }),
+      ...(sourcesOf && { sources: await findUnsharedSources(call, planned, sourcesOf) }),
+    };
   };
-  if (dryRun !== true) return { ...checked };
-  // A dry run fails as the batch would, unless it requests a report from which the client decides.
-  if (!withEffect && !sourcesOf) await guardDryRun(call, planned);
-  return {
-    ...checked,
-    ...(withEffect && { effect: await computeEffect(call, planned, { lists }) }),
-    ...(sourcesOf && { sources: await findUnsharedSources(call, planned, sourcesOf) }),
-  };
-};
+}

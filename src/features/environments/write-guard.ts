@@ -47,48 +47,40 @@ import { withProtectionEvents } from "./protection-events.ts";
 
 type Planned = ReadonlyMap<string, PlannedSecret>;
 
-/** One process may run several nodes. The change counters of a node's store identify the node. */
-const guards = new WeakMap<object, WriteGuard>();
-
-function getGuard({ group }: ServiceDeps): WriteGuard {
-  let guard = guards.get(group.view.changes);
-  if (guard === undefined) {
-    guard = new WriteGuard();
-    guards.set(group.view.changes, guard);
-  }
-  return guard;
-}
-
 /** With `rejectBreaks`, a change of a key checks this many secrets besides the protected ones. */
 const maxUnprotectedDependents = 1_000;
 /** An audit record names at most this many overridden environments. */
 const maxAudited = 20;
 
-export const guardWrite: Environments["guardWrite"] = ({ deps, caller }, command) => {
-  const write = asWrite(deps, command);
-  if (write === undefined) return undefined;
-  const guard = getGuard(deps);
-  const mayDefine = "arn" in write && concernsDefinition(write.name);
-  if (!mayDefine && guard.chooseCheck(deps, footprintOf(write)) === "none") return undefined;
-  const call = {
-    deps,
-    caller,
-    get keyring() {
-      return requireKeyring(deps.keys);
-    },
+export function guardWrite(guard: WriteGuard): Environments["guardWrite"] {
+  return ({ deps, caller }, command) => {
+    const write = asWrite(deps, command);
+    if (write === undefined) return undefined;
+    const mayDefine = "arn" in write && concernsDefinition(write.name);
+    if (!mayDefine && guard.chooseCheck(deps, footprintOf(write)) === "none") return undefined;
+    const call = {
+      deps,
+      caller,
+      get keyring() {
+        return requireKeyring(deps.keys);
+      },
+    };
+    if (!mayDefine) return guard.propose(call, write);
+    // A single command has no handler that would plan its batch again after a conflict.
+    return planUntilApplied({}, async () => {
+      const accepted = await withAcceptance(call, write);
+      const reply = await guard.propose(call, accepted?.batch ?? write);
+      return accepted?.reply ?? reply;
+    });
   };
-  if (!mayDefine) return guard.propose(call, write);
-  // A single command has no handler that would plan its batch again after a conflict.
-  return planUntilApplied({}, async () => {
-    const accepted = await withAcceptance(call, write);
-    const reply = await guard.propose(call, accepted?.batch ?? write);
-    return accepted?.reply ?? reply;
-  });
-};
+}
 
 /** Throws what the batch would throw if it were applied now. */
-export async function guardDryRun(call: OperationCall, secrets: Planned): Promise<void> {
-  const guard = getGuard(call.deps);
+export async function guardDryRun(
+  guard: WriteGuard,
+  call: OperationCall,
+  secrets: Planned,
+): Promise<void> {
   const steps = [...secrets.values()].flatMap((each) => each.steps);
   const footprint = { names: [...secrets.keys()], steps };
   const check = guard.chooseCheck(call.deps, footprint);
@@ -101,7 +93,7 @@ export async function guardDryRun(call: OperationCall, secrets: Planned): Promis
 
 const checks = { outcome: checkPlannedWrite, lockOuts: checkExemptWrite };
 
-class WriteGuard {
+export class WriteGuard {
   readonly #sources = new ProtectedSources();
   readonly #turns = new WriteTurns();
   /** Holds the environments whose last write had an unknown outcome. */

@@ -20,11 +20,14 @@ export const grantHandlers = {
 
 export const grants = defineFeature({
   name: "grants",
+  calls: ["environments", "findSilenced", "holdings"],
   requirements: { ...grantRequirements, ...serviceTokenRequirements },
-  conditions: accessEvents,
-  watchAccess,
   start(node: NodeParts) {
     const sweep = startGrantSweep(node);
-    return { handlers: grantHandlers, close: () => sweep.close() };
+    return {
+      handlers: grantHandlers,
+      hooks: { conditions: [accessEvents], watchAccess },
+      close: () => sweep.close(),
+    };
   },
 });

@@ -176,7 +176,7 @@ class Search {
     }
     const rules = await remainingRules(this.#call, { holder: this.#holder, callers: all, prefix });
     for (const each of rules) this.messages.add(each);
-    for (const holdings of this.#call.deps.extensions.holdings) {
+    for (const holdings of this.#call.deps.extensions.holdings ?? []) {
       const messages =
         (await holdings.outlasting?.(this.#revoked.prefix, (name) => this.#shown(name))) ?? [];
       for (const message of messages) this.messages.add(message);

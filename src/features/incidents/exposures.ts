@@ -159,7 +159,9 @@ export async function exposedSecrets(
     const { name } = secret;
     // A secret that the stolen region never had is exposed only if it reuses a stolen value.
     const isRevealed = wasRevealed(deps.group.view, secret);
-    const produced = isRevealed ? kindOf(deps, secret)?.exposureOf(secret) : undefined;
+    const produced = isRevealed
+      ? kindOf(deps.extensions.secretKinds, secret)?.exposureOf(secret)
+      : undefined;
     if (produced !== undefined) return { kind: produced, name };
     if (!hasStoredValue(secret)) return undefined;
     const value = valueOf(deps, secret, secret.labels.get(currentLabel));

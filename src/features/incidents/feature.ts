@@ -31,6 +31,7 @@ export const incidentHandlers = handlersIn(
 export const incidents = defineFeature({
   name: "incidents",
   needs: [encryption, environments, grants, proposals, rotation, undo],
+  calls: ["holdings", "secretKinds"],
   requirements: incidentRequirements,
   start(node: NodeParts) {
     const job = startRecordingStolenValues(node);

@@ -75,7 +75,7 @@ export const offboard: Handler<"Offboard"> = async (call, request) => {
   const tokens = await tokensCreatedBy(call.deps, (creator) => isBehind(who, creator));
   for (const tokenId of dryRun ? [] : tokens) await revokeJoinToken(call, { tokenId });
   const held = await Promise.all(
-    call.deps.extensions.holdings.map((each) => each.offboard(call, leaver, { dryRun })),
+    (call.deps.extensions.holdings ?? []).map((each) => each.offboard(call, leaver, { dryRun })),
   );
   const { remaining, isPartial } = await leftBehind(call, who);
   return {

@@ -24,7 +24,6 @@ export const leases = defineFeature({
   needs: [rotation],
   requirements: leaseRequirements,
   tables: leaseTables,
-  conditions: leaseConditions,
   start: (node: NodeParts) =>
     runningLeases(
       new Leases({
@@ -45,8 +44,11 @@ export function runningLeases(all: Leases): RunningLeases {
     handlers: leaseHandlers(all),
     checks: leaseChecks,
     metrics: leaseMetrics(all),
-    secretKinds: { [leaseService]: leasedKind(all) },
-    holdings: loginsHeld(all),
+    hooks: {
+      conditions: [leaseConditions],
+      secretKinds: [leasedKind(all)],
+      holdings: [loginsHeld(all)],
+    },
     close: () => all.close(),
   };
 }
@@ -55,6 +57,7 @@ function leasedKind(all: Leases): SecretKind {
   const { services } = all.deps;
   const isInUse = (secret: SecretRecord): boolean => mayHaveUsers(services.group.view, secret);
   return {
+    owningService: leaseService,
     read: readLease.bind(undefined, all.issue.bind(all)),
     absentKeys: listAbsentKeys,
     listSuperusers: async () => mapToSuperusers(services, await all.leasedSecrets()),

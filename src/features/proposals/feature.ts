@@ -15,15 +15,15 @@ interface Node extends NodeParts {
 export const proposals = defineFeature({
   name: "proposals",
   needs: [environments],
+  calls: ["environments"],
   requirements: proposalRequirements,
   tables: proposalTables,
-  conditions: proposalEvents,
   start(node: Node) {
     const { enabled, url } = node.consoleSettings;
     const sweep = startProposalSweep(node);
     return {
       handlers: proposalHandlers(enabled ? url : undefined),
-      holdings: leaversProposals,
+      hooks: { conditions: [proposalEvents], holdings: [leaversProposals] },
       close: () => sweep.close(),
     };
   },

@@ -51,7 +51,7 @@ function planReviewed(
   const reviewed: Authorize = (requester, action, resource) =>
     call.deps.authorize({ ...requester, review: { grant } }, action, resource);
   const deps = { ...call.deps, authorize: reviewed };
-  const { environments } = deps.extensions;
+  const environments = deps.extensions.environments;
   assert(environments !== undefined, "proposals need environments");
   for (const { name, tags } of changes) {
     requireActive(deps, deps.group.view.secret(name) ?? { name, tags: completeTags(tags ?? []) });

@@ -35,6 +35,8 @@ import { withLevelCheck } from "./region-levels.ts";
 import { environments } from "../environments/feature.ts";
 import { encryption } from "../encryption/feature.ts";
 import { askAboutKeys } from "./key-reports.ts";
+import type { OtherRegions } from "../../core/services/extensions.ts";
+import type { RegionWire } from "./region-wire.ts";
 
 interface Settings {
   readonly raft: { readonly tickMs: number; readonly electionTicks: number };
@@ -54,9 +56,9 @@ export type PortRoute = (received: LinkCallReceived) => Promise<Uint8Array> | un
 export const replication = defineFeature({
   name: "replication",
   needs: [encryption, environments, people, proposals, rotation],
+  calls: ["applicationKeys", "secretKinds"],
   requirements: { ...regionRequirements, ...orphanRequirements },
   tables: replicationTables,
-  conditions: laggingRegions,
   start(node: Node) {
     const { services, clock, later, onFatal, jobs } = node;
     const regionCaller = new RegionCaller(node.certificates.peer);
@@ -72,7 +74,6 @@ export const replication = defineFeature({
     });
     const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
       unchecked.ask(ticket, "join", request);
-    const primaries = new RemotePrimaries(wire);
     const { tickMs, electionTicks } = node.configuration.raft;
     const activity = new ActiveRegion(node, wire, tickMs * electionTicks);
     const misdirected = new StandbyWrites(node);
@@ -89,10 +90,7 @@ export const replication = defineFeature({
       checks: replicationChecks({ list: listRegions({ service, links }), replicationRules }),
       status: () => reportStatus(node, activity, misdirected),
       metrics: regionMetrics({ services, links, replicationRules, clock }),
-      otherRegions: {
-        isPrimaryIn: (region, name) => primaries.isPrimaryIn(services.group.view, region, name),
-        askAboutKeys: askAboutKeys(services, wire),
-      },
+      hooks: { conditions: [laggingRegions], otherRegions: createOtherRegions(services, wire) },
       activity,
       misdirected,
       servePeer: activity.serve.bind(activity),
@@ -129,6 +127,14 @@ export const replication = defineFeature({
     };
   },
 });
+
+export function createOtherRegions(services: ServiceDeps, wire: RegionWire): OtherRegions {
+  const primaries = new RemotePrimaries(wire);
+  return {
+    isPrimaryIn: (region, name) => primaries.isPrimaryIn(services.group.view, region, name),
+    askAboutKeys: askAboutKeys(services, wire),
+  };
+}
 
 const announceMs = 5_000;
 

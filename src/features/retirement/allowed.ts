@@ -13,7 +13,7 @@ export async function isAllowed(
   call: OperationCall,
   [operation, request]: Removal,
 ): Promise<boolean> {
-  const { requirements } = call.deps.extensions;
+  const requirements = call.deps.extensions.requirements;
   try {
     // The table has a function for every operation, and each request is built for its operation.
     const table = requirements as RequirementTable<typeof operation, PendingRequirements>;

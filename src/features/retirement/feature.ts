@@ -19,6 +19,7 @@ const requirements: RequirementTable<"PlanRetirement"> = {
 export const retirement = defineFeature({
   name: "retirement",
   needs: [grants, environments, proposals],
+  calls: ["secretKinds"],
   requirements,
   start: () => ({ handlers: retirementHandlers }),
 });

@@ -110,7 +110,7 @@ function describeSecret(call: OperationCall, secret: SecretRecord): readonly Fou
     return [{ ...named, kind: "secret", obstacle }];
   }
   const found: Found[] = [];
-  const leasing = kindOf(call.deps, secret);
+  const leasing = kindOf(call.deps.extensions.secretKinds, secret);
   if (leasing !== undefined && (isLive(secret) || leasing.isInUse(secret))) {
     found.push({
       ...named,
@@ -187,7 +187,7 @@ async function findDependentLeases(
   live: readonly SecretRecord[],
 ): Promise<string[]> {
   const sentences: string[] = [];
-  for (const kind of call.deps.extensions.secretKinds.values()) {
+  for (const kind of call.deps.extensions.secretKinds ?? []) {
     for (const [name, superuser] of await kind.listSuperusers()) {
       if (name.startsWith(folder) || !live.some((each) => each.name === superuser)) continue;
       const leased = call.deps.group.view.secret(name);

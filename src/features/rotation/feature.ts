@@ -18,9 +18,9 @@ import type { RotationEvent } from "./run-rotation.ts";
 export const rotation = defineFeature({
   name: "rotation",
   needs: [environments],
+  calls: ["otherRegions"],
   requirements: rotationRequirements,
   tables: rotationTables,
-  conditions: rotationConditions,
   start(node: NodeParts) {
     const scheduler = startRotations(node, node.log);
     const { functionRules } = node.services;
@@ -33,7 +33,7 @@ export const rotation = defineFeature({
         ),
       },
       checks: rotationChecks(scheduler),
-      holdings: leaversRotations,
+      hooks: { conditions: [rotationConditions], holdings: [leaversRotations] },
       provides: { requireLogin: scheduler.logins.requireLogin.bind(scheduler.logins) },
       metrics: rotationMetrics(scheduler),
       health: () => ({ rotations: scheduler.counts }),

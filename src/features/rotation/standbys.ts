@@ -38,12 +38,12 @@ export function standbysOf(view: StateView, secret: SecretRecord): readonly stri
 
 /** Returns a finding for the first standby that has taken the secret over or does not respond. */
 export async function askStandbys(
-  { group: { view }, extensions: { otherRegions } }: ServiceDeps,
+  { group: { view }, extensions }: ServiceDeps,
   secret: SecretRecord,
 ): Promise<readonly JudgedFinding[]> {
-  if (otherRegions === undefined) return [];
+  if (extensions.otherRegions === undefined) return [];
   for (const region of standbysOf(view, secret)) {
-    const isPrimary = await otherRegions.isPrimaryIn(region, secret.name);
+    const isPrimary = await extensions.otherRegions.isPrimaryIn(region, secret.name);
     if (isPrimary === false) continue;
     const code = isPrimary ? "taken_over" : "standby_silent";
     const sentence = `${describeTakeover({ code, region })}. Scheduled rotations wait, because one here would break the password there. ${objectionMeanings[code].remedy}`;

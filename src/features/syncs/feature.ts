@@ -19,14 +19,16 @@ export const syncs = defineFeature({
   needs: [grants, environments],
   requirements: syncRequirements,
   tables: syncTables,
-  conditions: findSyncConditions,
-  isSyncStopped,
-  expiries: [findExpiringCredentials],
   start(node: NodeParts) {
     const scheduler = new SyncScheduler({ ...node, send: createSend(node.services.functionRules) });
     return {
       handlers: syncHandlers(scheduler),
       checks: syncChecks,
+      hooks: {
+        conditions: [findSyncConditions],
+        expiries: [findExpiringCredentials],
+        isSyncStopped,
+      },
       poll: () => {
         scheduler.poll();
       },

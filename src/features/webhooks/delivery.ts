@@ -235,9 +235,9 @@ async function findConditions(
   scan: Scan,
 ): Promise<readonly Condition[]> {
   const found: Condition[] = [];
-  for (const find of extensions.conditions) found.push(...(await find(scan)));
+  for (const find of extensions.conditions ?? []) found.push(...(await find(scan)));
   const expiryScan = { ...scan, reports: await memberReports(), examined: 0 };
-  const expiries = await listExpiries(extensions.expiries, expiryScan);
+  const expiries = await listExpiries(extensions.expiries ?? [], expiryScan);
   scan.examined += expiryScan.examined;
   return [...found, ...expiries.map((entry) => announceExpiry(entry, scan.now))];
 }

@@ -22,11 +22,9 @@ interface Node extends NodeParts {
 export const webhooks = defineFeature({
   name: "webhooks",
   needs: [environments, grants, rotation, replication],
+  calls: ["conditions", "expiries"],
   requirements: webhookRequirements,
   tables: webhookTables,
-  conditions: findActionEvents,
-  expiries: [findStoredExpiries],
-  findSilenced,
   start(node: Node) {
     const {
       configuration: { nodeId, clusterId },
@@ -44,6 +42,7 @@ export const webhooks = defineFeature({
     return {
       handlers: webhookHandlers,
       checks: webhookChecks,
+      hooks: { conditions: [findActionEvents], expiries: [findStoredExpiries], findSilenced },
       metrics: webhookMetrics(delivery),
       beforeStop: () => delivery.close(),
     };

@@ -29,7 +29,6 @@ export const certificateAuthority = defineFeature({
   name: "certificate-authority",
   needs: [replication],
   requirements,
-  expiries: [findExpiringCertificates],
   start(node: AssembledNode) {
     const { configuration, services, keys } = node;
     const { wire, routes } = node.providedBy(replication);
@@ -44,6 +43,7 @@ export const certificateAuthority = defineFeature({
     return {
       handlers: rotation.handlers,
       checks: caChecks,
+      hooks: { expiries: [findExpiringCertificates] },
       provides: managed,
       servePeer: (request: ReceivedRequest) =>
         isEnrollment(request)

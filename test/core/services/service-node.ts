@@ -122,7 +122,7 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
     send: (caller, request) => dispatcher.call("IssueLease", caller, request),
     ...choices.leases,
   });
-  extend(parts.extensions, runningLeases(leases));
+  extend(parts.extensions, runningLeases(leases).hooks);
   const handlers = {
     ...serviceHandlers,
     ...rotationHandlers,

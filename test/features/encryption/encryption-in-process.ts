@@ -25,11 +25,15 @@ export class EncryptionInProcess {
       },
       send: (node, request) => dispatcher.call("NoteKeyUse", node, request),
     });
-    extend(services.extensions, this.#running);
+    extend(services.extensions, this.#running.hooks);
   }
 
   get handlers(): RunningEncryption["handlers"] {
     return this.#running.handlers;
+  }
+
+  get checks(): RunningEncryption["checks"] {
+    return this.#running.checks;
   }
 
   /** Resolves when no report of a key's use is in progress. The job stops for good. */
@@ -44,7 +48,7 @@ export class EncryptionInProcess {
 
   /** Runs a round that scans every key, as one does each minute. */
   async runJob(): Promise<void> {
-    this.#running.applicationKeys.checkSoon();
+    this.#running.hooks.applicationKeys.checkSoon();
     await this.runRound();
   }
 }

@@ -5,9 +5,8 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { epochMs } from "../../../src/base/ids.ts";
 import { sessionCaller, type Session } from "../../../src/core/access/principal.ts";
 import { purgedTable } from "../../../src/core/machine/history.ts";
-import type { ServiceDeps } from "../../../src/core/services/deps.ts";
+import type { ServedParts } from "../../support/service-parts.ts";
 import { openDatabase, type Database } from "../../../src/core/storage/leveldb/database.ts";
-import { getNodeReads } from "../../../src/features/environments/cached-reads.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { issuer, someKeys } from "../../core/services/access/known-identity.ts";
@@ -18,6 +17,7 @@ import { allow, deny, from, ProtectedFleet } from "../replication/protected-flee
 import type { RegionInProcess } from "../replication/region-in-process.ts";
 import { Follower, observe, type Read, type Reader } from "./compared-nodes.ts";
 import { define, denyOn, put, unreadable } from "./shop.ts";
+import type { ServiceDeps } from "../../../src/core/services/deps.ts";
 
 const [name, role, hourMs] = ["app/dev/", "role/app", 3_600_000];
 const seed = Number(process.env["SEED"] ?? 1);
@@ -42,7 +42,7 @@ let folder: TemporaryFolder;
 let database: Database;
 let regions: ProtectedFleet;
 let follower: Follower;
-let nodes: readonly [ServiceDeps, ...ServiceDeps[]];
+let nodes: readonly [ServedParts, ...ServedParts[]];
 let readers: readonly Reader[];
 let keyId: string;
 let writes: number;
@@ -152,7 +152,7 @@ const stories: Readonly<Record<string, Story>> = {
   ],
 };
 
-async function compare(node: ServiceDeps, reader: Reader, read: Read, when = ""): Promise<void> {
+async function compare(node: ServedParts, reader: Reader, read: Read, when = ""): Promise<void> {
   const place = { when, node: nodes.indexOf(node), reader: readers.indexOf(reader), read };
   const cached = await observe(node, reader, read);
   const uncached = await observe({ ...node, isSimulated: true }, reader, read);
@@ -215,7 +215,7 @@ describe("a cached read of an environment", () => {
         await compare(node, session("one"), read);
         await write("app/prod/KEY");
         await regions.settle();
-        const { cache } = getNodeReads(node);
+        const { cache } = node.environmentReads;
         const { hits, misses } = cache;
         await compare(node, { ...session("two"), sourceIp: "127.0.0.3" }, read);
         assert.deepEqual(
@@ -230,7 +230,8 @@ describe("a cached read of an environment", () => {
   it("does not outlast a condition on the time that changes after the read's last decision", async () => {
     const [node] = nodes;
     await stories["time"]?.[0]?.();
-    const accessNotes = { ...node.accessNotes, note: () => void wait() };
+    const { accessNotes: real }: ServiceDeps = node;
+    const accessNotes = { ...real, note: () => void wait() };
     const { subject } = await observe({ ...node, accessNotes }, session("one"), get);
     assert.ok(subject.reads);
     await compare(node, session("one"), get);
@@ -299,7 +300,7 @@ describe("a cached read of an environment", () => {
       const random = new Random(3 * seed + part);
       for (const [title, steps] of order.filter((_, at) => at % 3 === part)) {
         const [node, reader] = [random.one(nodes), random.one([session("one"), ...readers])];
-        const chosen: (readonly [ServiceDeps, Reader, Read])[] = [
+        const chosen: (readonly [ServedParts, Reader, Read])[] = [
           ...readers.map((each) => [node, each, get] as const),
           ...shuffled(reads, random)
             .slice(0, 4)
@@ -314,7 +315,7 @@ describe("a cached read of an environment", () => {
           for (const each of step ? chosen : []) await compare(...each, `${title} ${at}`);
         }
       }
-      for (const node of nodes) assert.ok(getNodeReads(node).cache.hits > 0);
+      for (const node of nodes) assert.ok(node.environmentReads.cache.hits > 0);
     });
   }
 });

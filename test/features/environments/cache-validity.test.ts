@@ -8,7 +8,6 @@ import { sessionCaller, type Principal, type Session } from "../../../src/core/a
 import { purgedTable } from "../../../src/core/machine/history.ts";
 import type { Caller, RequestSubject } from "../../../src/core/services/authorization/caller.ts";
 import { openDatabase } from "../../../src/core/storage/leveldb/database.ts";
-import { getNodeReads } from "../../../src/features/environments/cached-reads.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { someKeys } from "../../core/services/access/known-identity.ts";
@@ -183,7 +182,7 @@ describe("a cached environment", () => {
     await read();
     const simulated = { ...shop.parts, isSimulated: true } as const;
     await observe(simulated, { principal: administrator }, ["GetSecretValue", { secretId }]);
-    assert.equal(getNodeReads(shop.parts).cache.hits, 0);
+    assert.equal(shop.parts.environmentReads.cache.hits, 0);
   });
 
   it("is never a partial result", async () => {
@@ -191,7 +190,7 @@ describe("a cached environment", () => {
     const request = { folders: ["dev/"], view: "sources" } as const;
     await shop.call("GetEnvironment", request, user);
     await shop.call("GetEnvironment", request, user);
-    assert.equal(getNodeReads(shop.parts).cache.hits, 0);
+    assert.equal(shop.parts.environmentReads.cache.hits, 0);
   });
 
   it("is not served after the keyring is written", async () => {
@@ -199,7 +198,7 @@ describe("a cached environment", () => {
     await read();
     view.absorb([{ row: "keyring", record: view.keyring() ?? assert.fail() }]);
     await read();
-    assert.equal(getNodeReads(shop.parts).cache.hits, 0);
+    assert.equal(shop.parts.environmentReads.cache.hits, 0);
   });
 
   it("takes its date from the record of a purge in its folder", async () => {

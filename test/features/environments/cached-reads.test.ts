@@ -9,7 +9,6 @@ import { dayMs } from "../../../src/core/secrets/limits.ts";
 import type { Caller } from "../../../src/core/services/authorization/caller.ts";
 import { requireKeyring } from "../../../src/core/services/deps.ts";
 import { Admission, admissionLimits } from "../../../src/features/environments/admission.ts";
-import { getNodeReads } from "../../../src/features/environments/cached-reads.ts";
 import { maxCacheBytes, type ReadCache } from "../../../src/features/environments/read-cache.ts";
 import { callOn } from "../../core/services/access/known-user.ts";
 import { administrator, assertRefused, callerOf } from "../../core/services/service-node.ts";
@@ -25,7 +24,7 @@ describe("the cache of environments", () => {
     shop.dispatcher.call("GetSecretValue", caller, { secretId: "dev/" });
   beforeEach(async () => {
     shop = await openShop();
-    ({ cache } = getNodeReads(shop.parts));
+    ({ cache } = shop.parts.environmentReads);
   });
 
   it("holds no value in clear", async () => {

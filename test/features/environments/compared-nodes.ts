@@ -12,7 +12,7 @@ import { PendingBatch, type Database } from "../../../src/core/storage/leveldb/d
 import { StateStore } from "../../../src/core/storage/state/state-store.ts";
 import type { MemoryState } from "../../support/memory-state.ts";
 import { serviceHandlers } from "../../support/service-handlers.ts";
-import { servicePartsOf } from "../../support/service-parts.ts";
+import { servicePartsOf, type ServedParts } from "../../support/service-parts.ts";
 import { SoloRaftGroup } from "../../support/solo-raft-group.ts";
 import type { RegionInProcess } from "../replication/region-in-process.ts";
 
@@ -43,7 +43,7 @@ function withCollections(this: Record<string, unknown>, key: string, value: unkn
 
 /** Has a real state store, and learns of the leader's entries only at a read barrier. */
 export class Follower {
-  readonly parts: ServiceDeps;
+  readonly parts: ServedParts;
   readonly #database: Database;
   readonly #leader: MemoryState;
   readonly #log: (readonly RowChange[])[];

@@ -18,6 +18,7 @@ import { assertRefused, callerOf } from "../../core/services/service-node.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import { define, denyOn, openShop, put, times, type Shop } from "../environments/shop.ts";
 import { allow } from "../replication/protected-fleet.ts";
+import { extend } from "../../../src/core/feature/feature.ts";
 
 const [secretId, dayMs] = ["dev/KEY", 86_400_000];
 
@@ -119,7 +120,7 @@ describe("a stored proposal", () => {
   });
 
   it("is cancelled by the offboarding of its proposer, but not by a preview", async () => {
-    shop.parts.extensions.holdings.push(leaversProposals);
+    extend(shop.parts.extensions, { holdings: [leaversProposals] });
     const ids = [await propose(), await propose(await shop.user())];
     for (const dryRun of [true, false]) {
       await shop.call("Offboard", { who: ann.arn, dryRun });

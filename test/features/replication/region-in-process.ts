@@ -60,17 +60,17 @@ import { addressChecks } from "../../../src/features/people/address-check.ts";
 import { exposureChecks } from "../../../src/features/incidents/exposure-check.ts";
 import { replicationChecks } from "../../../src/features/replication/monitoring/health.ts";
 
-import { RemotePrimaries } from "../../../src/features/replication/primary-states.ts";
 import type { RotationScheduler } from "../../../src/features/rotation/rotation-scheduler.ts";
 import type { FleetInProcess } from "./fleet-in-process.ts";
 import { until } from "../../support/waiting.ts";
-import { askAboutKeys } from "../../../src/features/replication/key-reports.ts";
 import { EncryptionInProcess } from "../encryption/encryption-in-process.ts";
-import type { OtherRegions } from "../../../src/core/services/extensions.ts";
+import type { Checks } from "../../../src/core/services/extensions.ts";
 import { callRegion } from "../../../src/features/replication/relayed-calls.ts";
 import { syncHandlers } from "../../../src/features/syncs/handlers.ts";
 import { syncChecks } from "../../../src/features/syncs/reports.ts";
 import { SyncScheduler } from "../../../src/features/syncs/scheduler.ts";
+import { leaseChecks } from "../../../src/features/leases/health.ts";
+import { createOtherRegions } from "../../../src/features/replication/feature.ts";
 
 const account = "000000000000";
 
@@ -145,7 +145,8 @@ export class RegionInProcess {
     });
     this.parts = parts;
     this.machine = new RegionMachine(this.parts);
-    this.health = new RegionHealth(this.machine.healthDeps);
+    const checks: Checks[] = [];
+    this.health = new RegionHealth({ ...this.machine.healthDeps, checks: () => checks });
     const service = {
       services: this.parts,
       health: healthSource(this.health),
@@ -194,17 +195,14 @@ export class RegionInProcess {
       engineFor: () => memoryEngine(fleet.clock, fleet.databaseUsers),
       send: (caller, request) => this.#dispatcher.call("IssueLease", caller, request),
     });
-    extend(parts.extensions, runningLeases(this.leases));
+    extend(parts.extensions, runningLeases(this.leases).hooks);
     this.encryption = new EncryptionInProcess(this.service, () => this.machine.backup);
-    const otherRegions: OtherRegions = {
-      isPrimaryIn: (region, secret) =>
-        new RemotePrimaries(this.#wire).isPrimaryIn(this.group.view, region, secret),
-      askAboutKeys: askAboutKeys(parts, this.#wire),
-    };
-    extend(parts.extensions, { otherRegions });
+    extend(parts.extensions, { otherRegions: createOtherRegions(parts, this.#wire) });
     const requireLogin: RotationScheduler["logins"]["requireLogin"] = async (...asked) =>
       this.logins?.requireLogin(...asked);
-    parts.extensions.checks.push(
+    checks.push(
+      leaseChecks,
+      this.encryption.checks,
       createCoreChecks(),
       caChecks,
       shippingChecks,
@@ -213,6 +211,7 @@ export class RegionInProcess {
       addressChecks,
       exposureChecks,
       replicationChecks({ list: listRegions(this), replicationRules: this.replicationRules }),
+      syncChecks,
     );
     const syncs = new SyncScheduler({
       ...service,
@@ -223,7 +222,6 @@ export class RegionInProcess {
     this.group.onApplied(() => {
       syncs.poll();
     });
-    parts.extensions.checks.push(syncChecks);
     this.#dispatcher = new Dispatcher(this.parts, {
       ...serviceHandlers,
       ...syncHandlers(syncs),

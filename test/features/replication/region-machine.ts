@@ -31,7 +31,7 @@ export class RegionMachine {
   backup: BackupStatus = {};
   storedTimeAheadMs = 0;
   report: Partial<NodeReport> = {};
-  readonly healthDeps: HealthDeps;
+  readonly healthDeps: Omit<HealthDeps, "checks">;
 
   constructor(deps: ServiceDeps) {
     const { identity, group, clock, sendToMember } = deps;

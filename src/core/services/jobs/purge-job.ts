@@ -88,7 +88,7 @@ export class PurgeJob extends BackgroundJob {
     const call = jobCall(this.#deps);
     const isOver = await this.#windows.update(call);
     const isInUse = (secret: SecretRecord): boolean =>
-      kindOf(call.deps, secret)?.isInUse(secret) ?? !hasStoredValue(secret);
+      kindOf(call.deps.extensions.secretKinds, secret)?.isInUse(secret) ?? !hasStoredValue(secret);
     const due = deleted.filter(
       (secret) => isEmptied(secret) || (isOver(secret) && !isInUse(secret)),
     );

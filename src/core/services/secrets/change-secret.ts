@@ -147,7 +147,7 @@ async function deleteOrElse(
 /** Scheduling the deletion stops new values. Throws if the old ones are still in use. */
 async function releaseFirst(call: OperationCall, secret: SecretRecord): Promise<void> {
   const { name, arn, deletion } = secret;
-  const kind = kindOf(call.deps, secret);
+  const kind = kindOf(call.deps.extensions.secretKinds, secret);
   if (kind === undefined) requireStoredValue(secret);
   if (kind?.isInUse(secret) !== true) return;
   const window = { recoveryWindowDays: recoveryWindowDays.least };

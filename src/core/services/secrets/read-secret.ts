@@ -52,7 +52,7 @@ function readValue(
   secret: SecretRecord,
   choice: VersionChoice,
 ): ResponseOf<"GetSecretValue"> | Promise<ResponseOf<"GetSecretValue">> {
-  const kind = kindOf(call.deps, secret);
+  const kind = kindOf(call.deps.extensions.secretKinds, secret);
   if (kind !== undefined) return kind.read(call, secret, choice);
   requireStoredValue(secret);
   return readVersion(call, secret, choice);

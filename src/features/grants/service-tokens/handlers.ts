@@ -129,7 +129,7 @@ async function warnOfRenewal(call: OperationCall, user: TokenUser): Promise<read
       `The ${nameServiceToken(user.serviceToken)} is disabled, so the new credential does not work until an administrator runs ${quotedCommand("access enable", principal)}.`,
     );
   }
-  for (const holdings of call.deps.extensions.holdings) {
+  for (const holdings of call.deps.extensions.holdings ?? []) {
     warnings.push(...((await holdings.outlastingCredentials?.(call, principal)) ?? []));
   }
   return warnings;

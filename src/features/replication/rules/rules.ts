@@ -80,7 +80,9 @@ const maxChain = 8;
 
 /** The encoded principal that a secret's superuser secret is read as. */
 export function superuserReader(deps: Call["deps"], user: SecretRecord): Uint8Array | undefined {
-  return kindOf(deps, user)?.superuserReader(user) ?? user.rotation?.principal;
+  return (
+    kindOf(deps.extensions.secretKinds, user)?.superuserReader(user) ?? user.rotation?.principal
+  );
 }
 
 function mayRead({ deps }: Call, user: SecretRecord, secret: SecretRecord): boolean {
