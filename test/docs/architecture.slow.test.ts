@@ -1,7 +1,16 @@
-// The example of "Adding an operation" is applied to a copy of the source, and compiled.
+// The examples of adding an operation and a feature are applied to a copy of the source, and
+// compiled.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
@@ -11,7 +20,7 @@ import { blocksOf } from "./code-blocks.ts";
 const root = packageFolder();
 const page = "docs/internals/architecture.md";
 
-describe("the example of adding an operation", () => {
+describe("the examples of adding an operation and a feature", () => {
   let copy: string;
 
   before(() => {
@@ -47,9 +56,12 @@ describe("the example of adding an operation", () => {
     assert.equal(status, 0, stdout + stderr);
   }
 
-  it("compiles", () => {
+  it("compile", () => {
     const [rpc, ...messages] = blocksOf(page, "proto").join("").split("\n\n");
-    const [row, requirement, handler, command, ...others] = blocksOf(page, "ts");
+    const [row, requirement, handler, command, feature = "", entry, ...others] = blocksOf(
+      page,
+      "ts",
+    );
     assert.deepEqual(others, []);
 
     const proto = "proto/holdfast/v1/keys.proto";
@@ -59,6 +71,11 @@ describe("the example of adding an operation", () => {
     insertBefore("src/core/services/keys/requirements.ts", "  DescribeKey:", requirement);
     insertBefore("src/core/services/keys/manage-keys.ts", "function keyView", handler);
     insertBefore("src/cli/commands/key.ts", '  command(\n    "key create"', command);
+
+    mkdirSync(join(copy, "src/features/uptime"));
+    writeFileSync(join(copy, "src/features/uptime/feature.ts"), feature);
+    insertBefore("src/node/features.ts", "import { usage }", entry);
+    insertBefore("src/node/features.ts", "] as const", "uptime,");
 
     run("scripts/generate-types.mjs", copy);
     run("node_modules/typescript-native/bin/tsc", "--project", copy);

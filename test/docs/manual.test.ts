@@ -123,6 +123,7 @@ describe("the manual", () => {
     const hooks = [
       ...membersOf("src/core/feature/feature.ts", "Feature"),
       ...membersOf("src/core/feature/feature.ts", "Running"),
+      ...membersOf("src/core/services/extensions.ts", "Hooks"),
       ...membersOf("src/core/services/extensions.ts", "Environments"),
     ];
     const page = pages.get("docs/internals/architecture.md") ?? "";
