@@ -1,26 +1,18 @@
 // A region exchanges nothing with one below feature level 19, the level of release 0.9.0. Every
-// call passes `withLevelCheck` when it is sent, and `requireCallerLevel` when it is received.
+// call passes `withLevelCheck` when it is sent, and receiving/admit-caller.ts when it is received.
 //
 // Few messages of 0.9.0 state a level: a join does, the response to an offer does, and the offer of
 // a round has an identity format that only level 19 uses. For all other calls, the level that is
 // stored with the link decides.
-import { describeRefusal, refuseCall } from "../../contract/errors/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { oldestFeatureLevel } from "../../contract/feature-levels.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
-import { requireKnown, type RegionServiceDeps } from "./known-regions.ts";
-import { prepareLeaderCall } from "./receiving/take-batch.ts";
-import {
-  identityFormat,
-  probe,
-  type LinkRequest,
-  type LinkResponse,
-  type RegionWire,
-} from "./region-wire.ts";
+import { probe, type LinkRequest, type LinkResponse, type RegionWire } from "./region-wire.ts";
 
-function isSupported(level: number | null | undefined): boolean {
+export function isSupported(level: number | null | undefined): boolean {
   return (level ?? 0) >= oldestFeatureLevel;
 }
 
@@ -40,28 +32,6 @@ export function withLevelCheck(wire: RegionWire): RegionWire {
       return response;
     },
   };
-}
-
-/** Throws `malformed_request`, because every release prints the reason of that error as it is. */
-export function requireCallerLevel(region: string, level: number | null | undefined): void {
-  if (isSupported(level)) return;
-  const reason = describeRefusal({ code: "region_too_old", facts: { region } });
-  throw refuseCall("malformed_request", { reason });
-}
-
-/** Checks a linked caller, and stores its level if its offer shows that it has been upgraded. */
-export async function admitCaller(
-  deps: RegionServiceDeps,
-  from: KnownRegion,
-  offer: LinkRequest<"offer"> | undefined,
-): Promise<void> {
-  const format = offer?.identityFormat ?? 0;
-  if (format > 0) requireCallerLevel(from.region, format < identityFormat ? 0 : oldestFeatureLevel);
-  if (isSupported(from.featureLevel)) return;
-  // Only the leader's record is certain to be current, and the caller tries another node otherwise.
-  const { call } = await prepareLeaderCall(deps);
-  if (format > 0) await noteFeatureLevel(call, from, oldestFeatureLevel);
-  requireCallerLevel(from.region, requireKnown(call, from.region).featureLevel);
 }
 
 /** Stores the region's level, so that any later leader knows it while that region is down. */

@@ -43,7 +43,7 @@ import { replicationTables } from "../tables.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { takePurged } from "../purged-records.ts";
 import { featureLevel } from "../../../core/machine/feature-level.ts";
-import { admitCaller, requireCallerLevel } from "../region-levels.ts";
+import { admitCaller, requireCallerLevel } from "./admit-caller.ts";
 import { requireNotRetired } from "../retire-regions.ts";
 import { backlogFor } from "../sending/backlog.ts";
 import { reportKeys } from "../key-reports.ts";
