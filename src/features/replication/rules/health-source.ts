@@ -84,7 +84,7 @@ function setupOf({ deps }: Call, byMember: Evidence["reports"]): RegionSetup {
   return {
     webhooks: webhookNames(deps.group.view),
     webhookKeys: signingKeyDigests(deps),
-    consoleUrls: [...new Set(reports.flatMap(({ consoleUrl }) => consoleUrl ?? []))],
+    consoleUrls: [...new Set(reports.map(({ consoleUrl }) => consoleUrl))],
     hostNames: common("hostNames"),
     certifiedNames: common("certifiedNames"),
     outboundHosts: common("outboundHosts"),
