@@ -28,6 +28,8 @@ export class SoloRaftGroup implements RaftGroup {
   /** Everything that was ever handed over, as it left. */
   readonly forwarded: ForwardedRequest[] = [];
   barriers = 0;
+  /** Release 0.1.0 proposed every command without its author. */
+  namesAuthors = true;
 
   readonly #clock: StateClock;
   readonly #regionClock: Clock;
@@ -85,7 +87,7 @@ export class SoloRaftGroup implements RaftGroup {
     this.#beforeApply = undefined;
     happening?.();
     const times = { state: this.stateTime(), clock: this.#regionClock.now() };
-    const stamp = historyStamp(command, options ?? {}, times);
+    const stamp = this.namesAuthors ? historyStamp(command, options ?? {}, times) : {};
     const applied = applyCommand(this.view, { at: this.#clock.now(), command, ...stamp });
     this.view.absorb(applied.changes);
     this.#onApplied.notify();

@@ -23,7 +23,7 @@ describe("a command that is too old", () => {
     respond({ code: status.FAILED_PRECONDITION, details: "It failed.", metadata });
   };
   const getStatus: handleUnaryCall<object, object> = (_call, respond) => {
-    respond(null, { installUrl });
+    respond(null, { installUrl, releaseFeatureLevel: 99 });
   };
 
   before(async () => {

@@ -95,12 +95,14 @@ describe("the history of a secret", () => {
     assert.equal((await history(before - 5_000)).stateAt?.existed, false);
   });
 
-  it("stores nothing while a node of 0.1.0 is a member, and estimates that time afterwards", async () => {
+  it("is estimated for the writes of 0.1.0, which stored none", async () => {
     await announce(12);
+    node.group.namesAuthors = false;
     await withSecret(node);
     const [early, late] = [await put(2), await put(3)];
     assert.equal(await journalRows(), 0);
     await announce(13);
+    node.group.namesAuthors = true;
     const recorded = await put(4);
 
     const { entries = [], completeSince } = await history();

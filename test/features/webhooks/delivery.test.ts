@@ -171,7 +171,7 @@ describe("webhooks", () => {
     await put("dev/db");
     await put("prod/db", ["<!channel> & *x*"]);
 
-    const text = `Holdfast us-east-1: Someone moved the label &lt;!channel&gt; &amp; *x* of db in prod/.`;
+    const text = `Holdfast us-east-1: user/administrator moved the label &lt;!channel&gt; &amp; *x* of db in prod/.`;
     assert.deepEqual((await receiver.next()).event, {
       text,
       mrkdwn: false,

@@ -178,8 +178,8 @@ describe("PurgeJob", () => {
 
     await timers.run();
 
-    // Found, once more by the command, and then to tell what is gone.
-    assert.ok(looks <= 600, `${looks} looks`);
+    // Each of 200 is read by the search, by the command, for its history, and to see what is gone.
+    assert.ok(looks <= 800, `${looks} looks`);
     assert.deepEqual(timers.waits, [100]);
   });
 
