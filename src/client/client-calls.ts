@@ -32,7 +32,12 @@ import { LeaderSearch, Routes, type ReadRouting } from "./routes.ts";
 import { NodeConnection, type EncodedCall, type UnaryResult } from "./node-connection.ts";
 import { NodeSurvey } from "./node-survey.ts";
 import { readRegionCas, storeRegionCas } from "./region-cas.ts";
-import { chooseCheckTime, isSupported, mayComeFromAge, serverTooOld } from "./server-release.ts";
+import {
+  chooseCheckTime,
+  isRegionSupported,
+  mayBeDueToOldServer,
+  serverTooOld,
+} from "./server-release.ts";
 import { watchSecrets, type WatchedNode, type WatchOptions } from "./watch.ts";
 import { environmentMetadata } from "../contract/environment-metadata.ts";
 
@@ -254,12 +259,13 @@ export class ClientCalls {
       : this.#connect(node, end));
     if (obstacle !== undefined) return obstacle;
     const result = await this.#exchange(node, call, end);
-    const isDoubtful = checkTime === "after" && !node.isSupported;
+    const needsCheck = checkTime === "after" && !node.isKnownSupported;
     if (result.kind === "reply") {
-      const failed = isDoubtful ? await this.#checkRelease(node, call, end) : undefined;
+      const failed = needsCheck ? await this.#checkRelease(node, call, end) : undefined;
       return failed ?? { kind: "reply", reply: await this.#accept(node, call, result.reply) };
     }
-    if (!isDoubtful || result.kind !== "failure" || !mayComeFromAge(result.error)) return result;
+    if (!needsCheck || result.kind !== "failure" || !mayBeDueToOldServer(result.error))
+      return result;
     return (await this.#checkRelease(node, call, end)) ?? result;
   }
 
@@ -276,7 +282,7 @@ export class ClientCalls {
     end: number = this.#world.clock.monotonicMs() + this.#settings.deadlineMs,
   ): Promise<Failed | undefined> {
     let failed = await this.#connect(node, end);
-    while (failed === undefined && !node.isSupported) {
+    while (failed === undefined && !node.isKnownSupported) {
       failed = (await this.#checkRelease(node, choice, end)) ?? (await this.#connect(node, end));
     }
     return failed;
@@ -291,9 +297,14 @@ export class ClientCalls {
     const check = async (): Promise<Failed | undefined> => {
       const call = { method: "Status", request: {}, repeatability: "read", unlessOnHold } as const;
       const result = (await this.#connect(node, end)) ?? (await this.#exchange(node, call, end));
+      // A failure's trailers name the level too. The call itself is then sent, so that the audit
+      // log shows what a rejected token tried to do.
+      if (result.kind === "failure" && node.isKnownSupported) return undefined;
       if (result.kind !== "reply") return result;
-      node.isSupported ||= isSupported(decode("Status", result.reply.reply) as StatusResponse);
-      if (node.isSupported) return undefined;
+      node.isKnownSupported ||= isRegionSupported(
+        decode("Status", result.reply.reply) as StatusResponse,
+      );
+      if (node.isKnownSupported) return undefined;
       return {
         kind: "failure",
         error: serverTooOld(node.endpoint),

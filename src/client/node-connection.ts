@@ -83,7 +83,7 @@ const wrongPorts: Readonly<Record<string, string>> = {
 export class NodeConnection {
   readonly endpoint: string;
   /** Whether the server of the present connection is known to be new enough for this client. */
-  isSupported = false;
+  isKnownSupported = false;
   readonly #latestCa: () => string | undefined;
   readonly #clock: Clock;
   readonly #onContact: Trust["onContact"];
@@ -127,7 +127,7 @@ export class NodeConnection {
     let state = channel.getConnectivityState(true);
     while (state !== connectivityState.READY) {
       // After a failover or a restore, the address may lead to another release.
-      this.isSupported = false;
+      this.isKnownSupported = false;
       this.#connectingSince ??= this.#clock.monotonicMs();
       const changed = await stateLeft(channel, state, end);
       if (!changed) {
@@ -177,7 +177,7 @@ export class NodeConnection {
       // The response's metadata is in the trailers, which arrive last, with the status.
       sent.on("status", (end) => {
         const [level] = end.metadata.get("holdfast-feature-level");
-        if (Number(level) >= oldestFeatureLevel) this.isSupported = true;
+        if (Number(level) >= oldestFeatureLevel) this.isKnownSupported = true;
         const isOnHold = end.metadata.get("holdfast-on-hold").length > 0;
         const isUnconfirmed = end.metadata.get("holdfast-unconfirmed").length > 0;
         const index = indexIn(end.metadata);

@@ -10,7 +10,7 @@ import type { StatusResponse } from "../generated/public-contract.ts";
 import { HoldfastError, isOutage, isUnauthenticated, type Repeatability } from "./call-errors.ts";
 
 /** A member that has announced no level is new, and says nothing about the region's level. */
-export function isSupported({ releaseFeatureLevel = 0, members }: StatusResponse): boolean {
+export function isRegionSupported({ releaseFeatureLevel = 0, members }: StatusResponse): boolean {
   const levels = [releaseFeatureLevel, ...members.flatMap(({ featureLevel = [] }) => featureLevel)];
   return Math.min(...levels) >= oldestFeatureLevel;
 }
@@ -22,7 +22,7 @@ export function serverTooOld(endpoint: string): HoldfastError {
   );
 }
 
-/** Status shows an old server's version. The token of an exchange may call nothing else. */
+/** Status must work on an old server, to show its version. A web identity may not call Status. */
 const unchecked: ReadonlySet<CallName> = new Set(["Status", "AssumeRoleWithWebIdentity"]);
 
 /** These are retried like reads, but may change another region, a database or a destination. */
@@ -43,6 +43,6 @@ export function chooseCheckTime(
 }
 
 /** Whether a read may have failed only because the server is old. */
-export function mayComeFromAge(error: HoldfastError): boolean {
+export function mayBeDueToOldServer(error: HoldfastError): boolean {
   return error.code === "upgrade_under_way" || !(isOutage(error.code) || isUnauthenticated(error));
 }

@@ -5,11 +5,11 @@ export const oldestFeatureLevel = 19;
 
 /** What to do about a node, a region or a server that is too old to run beside this release. */
 export const upgradeAdvice =
-  "Upgrade every node to 0.9.0 first, without maxFeatureLevel, or stop every node and start this release.";
+  "Upgrade every node to 0.9.0 first, without maxFeatureLevel, or stop every node and start the newer release.";
 
 /**
- * The first level that supports each feature. Handlers need an entry only for a level above
- * `oldestFeatureLevel`. The entries up to that level are for apply, which must treat an old entry
+ * The first level that supports each feature. Handlers need a row only for a level above
+ * `oldestFeatureLevel`. The rows up to that level are for apply, which must treat an old log entry
  * as the release that proposed it did.
  */
 export const since = {

@@ -11,11 +11,16 @@ import {
 import { promisify } from "node:util";
 import { describe, it } from "mocha";
 import { toWire } from "../../src/base/message-shape.ts";
-import { HoldfastClient, type RegionAccess } from "../../src/client/client.ts";
+import {
+  HoldfastClient,
+  optionsFromEnvironment,
+  type RegionAccess,
+} from "../../src/client/client.ts";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { callNames, operations, type CallName } from "../../src/contract/operations.ts";
 import { publicService } from "../../src/contract/public-services.ts";
 import { messageShapes, type StatusResponse } from "../../src/generated/public-contract.ts";
+import { startDevNode } from "../cli/dev-node.ts";
 import { describeOverServers, serveRegion, token } from "../support/grpc-region.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
 import { failureOf } from "./scripted-region.ts";
@@ -198,6 +203,17 @@ describe("a client of 0.9.0", () => {
     using client = new HoldfastClient(server);
     await client.assumeRoleWithWebIdentity({ role: "deploy", sessionName: "job" });
     assert.deepEqual(server.calls, ["AssumeRoleWithWebIdentity"]);
+  });
+});
+
+describe("a write with a rejected token", () => {
+  it("is audited under its own name, although the check before it fails", async () => {
+    await using node = await startDevNode();
+    using client = new HoldfastClient({ ...optionsFromEnvironment(node.environment), token });
+
+    await failureOf(client.putSecretValue(write));
+
+    assert.match(await node.holdfast("audit search"), /PutSecretValue/);
   });
 });
 

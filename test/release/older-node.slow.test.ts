@@ -10,7 +10,7 @@ import { hasReleasedCommit, releasedBuild, type ReleasedBuild } from "./released
 import { ThreeNodes } from "./three-nodes.ts";
 import { until } from "../support/waiting.ts";
 
-const way = /Upgrade every node to 0\.9\.0 first.* or stop every node and start this release/;
+const way = /Upgrade every node to 0\.9\.0 first.* or stop every node and start the newer release/;
 
 describe("a region on release 0.8.0", function () {
   this.bail(true);
