@@ -91,8 +91,9 @@ export const regionErrors = {
   region_too_old: error<{ region: string }>(
     invalidState,
     ({ region }) =>
-      `The release in ${region} is too old for the other region, which needs 0.9.0 at feature level 19. ` +
-      `Upgrade every node of ${region} to 0.9.0 first, without maxFeatureLevel, or stop every node there and start the newer release.`,
+      `${region} reports a feature level below 19, that of release 0.9.0. ` +
+      `Upgrade every node of ${region} to 0.9.0 first, without maxFeatureLevel, or stop every node there and start the newer release. ` +
+      "If it runs 0.9.0 and is replacing a node, finish that replacement.",
   ),
   region_ambiguous: error<{ regions: readonly string[] }>(invalidParameter, ({ regions }) =>
     regions.length === 0

@@ -42,7 +42,10 @@ export const readiness = {
     summary: "Errors on the link to TO, which could not be checked",
     fixes: [
       ["from", commandLine("region status")],
-      ["to", "start and unseal its nodes, or repair the connection between the region ports"],
+      [
+        "to",
+        "start and unseal its nodes, upgrade them if they are too old, or repair the connection between the region ports",
+      ],
     ],
   },
   only_replicas: {

@@ -4,15 +4,15 @@
 // Few messages of 0.9.0 state a level: a join does, the response to an offer does, and the offer of
 // a round has an identity format that only level 19 uses. For all other calls, the level that is
 // stored with the link decides.
-import { refuseCall } from "../../contract/errors/errors.ts";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import { oldestFeatureLevel } from "../../contract/feature-levels.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
-import { probe, type LinkRequest, type LinkResponse, type RegionWire } from "./region-wire.ts";
+import { probe, type LinkResponse, type RegionWire } from "./region-wire.ts";
 
-export function isSupported(level: number | null | undefined): boolean {
+export function isLevelSupported(level: number | null | undefined): boolean {
   return (level ?? 0) >= oldestFeatureLevel;
 }
 
@@ -22,16 +22,34 @@ export function isSupported(level: number | null | undefined): boolean {
  */
 export function withLevelCheck(wire: RegionWire): RegionWire {
   const requireLevel = ({ region }: KnownRegion, { featureLevel }: LinkResponse<"offer">): void => {
-    if (!isSupported(featureLevel)) throw refuseCall("region_too_old", { region });
+    if (!isLevelSupported(featureLevel)) throw refuseCall("region_too_old", { region });
   };
   return {
     async ask(to, call, request) {
-      if (!isSupported(to.featureLevel)) requireLevel(to, await probe(wire, to));
+      if (!isLevelSupported(to.featureLevel)) requireLevel(to, await probe(wire, to));
       const response = await wire.ask(to, call, request);
       if (call === "offer") requireLevel(to, response);
       return response;
     },
   };
+}
+
+/** Stores the level that the response to an offer reports. It falls if the region is rolled back. */
+export async function noteOfferLevel(
+  call: ProposingCall,
+  to: KnownRegion,
+  offer: Promise<LinkResponse<"offer">>,
+): Promise<LinkResponse<"offer">> {
+  const response = await offer.catch(async (error: unknown) => {
+    if (isTooOld(error) && isLevelSupported(to.featureLevel)) await noteFeatureLevel(call, to, 0);
+    throw error;
+  });
+  await noteFeatureLevel(call, to, response.featureLevel ?? 0);
+  return response;
+}
+
+export function isTooOld(error: unknown): boolean {
+  return error instanceof RefusedError && error.refusal.code === "region_too_old";
 }
 
 /** Stores the region's level, so that any later leader knows it while that region is down. */

@@ -83,6 +83,17 @@ describe("a linked region that is too old", () => {
       );
     });
 
+    it("is sent nothing but probes after a rollback has shown in one response", async () => {
+      await storeLevel(america, to, 19);
+      await assertRefused(america.push(to), "region_too_old", { region: to });
+
+      const delivery = regions.fleet.ask(to, from, { call: "deliver", request: {} });
+      await assert.rejects(delivery, wayForward(to));
+      await assertUnchanged([america, europe], () =>
+        assertRefused(america.call("CompareRegion", { region: to }), "region_too_old"),
+      );
+    });
+
     it("is named by the status of the link, with the way forward and no other advice", async () => {
       await america.links.runRound(to);
 

@@ -37,7 +37,7 @@ import { sendForcedDeletion } from "./forced-deletions.ts";
 import { groupOf, stillPending } from "./batch-groups.ts";
 import { counterOf } from "../../../core/storage/codecs/internal-codec.ts";
 import { sendRestrictions } from "./send-restrictions.ts";
-import { noteFeatureLevel } from "../region-levels.ts";
+import { noteOfferLevel } from "../region-levels.ts";
 
 export interface PushDeps {
   readonly call: Pick<OperationCall, "deps" | "caller">;
@@ -183,7 +183,7 @@ async function offerSecrets(
   const named = new Set(secrets.map(({ offered }) => offered.name));
   const left = owed.flatMap(({ name }) => (named.size === 0 || named.has(name) ? [] : name));
   const failed = await failedReplicas(view, to.region, maxNamedFailures);
-  const offer = await deps.wire.ask(to, "offer", {
+  const sent = deps.wire.ask(to, "offer", {
     secrets: secrets.map(({ offered }) => offered),
     addresses: [...(await ownAddresses(view))],
     owed: owed.length,
@@ -191,7 +191,7 @@ async function offerSecrets(
     identityFormat,
     identityEpoch: home?.region === deps.call.deps.identity.region ? home.epoch : 0,
   });
-  await noteFeatureLevel(deps.call, to, offer.featureLevel ?? 0);
+  const offer = await noteOfferLevel(deps.call, to, sent);
   await noteOwnRebuild(deps.call, counterOf(offer.rebuiltAtMs, "a time"));
   return {
     secrets,

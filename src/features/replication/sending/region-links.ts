@@ -17,8 +17,8 @@ import { isOnHold } from "../../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { ReplicaComparison } from "./replica-comparison.ts";
 import { Rounds } from "../../../base/rounds.ts";
-import { RefusedError } from "../../../contract/errors/errors.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import { isTooOld } from "../region-levels.ts";
 
 export interface RegionLinksDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -195,7 +195,7 @@ export class RegionLinks {
     } catch (error) {
       if (!isLinkError(error)) onFatal(error);
       link.trouble = error instanceof Error ? error.message : String(error);
-      link.isTooOld = error instanceof RefusedError && error.refusal.code === "region_too_old";
+      link.isTooOld = isTooOld(error);
       link.failures += 1;
       if (link.failures === failuresUntilUnreachable) {
         trail.record("LoseRegion", { region }, { errorMessage: link.trouble });
