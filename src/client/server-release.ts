@@ -17,7 +17,8 @@ export function isRegionSupported({ releaseFeatureLevel = 0, members }: StatusRe
 
 export function serverTooOld(endpoint: string): HoldfastError {
   return new HoldfastError(
-    `The region at ${endpoint} has a node that is older than 0.9.0, or is held below feature level ${oldestFeatureLevel} by maxFeatureLevel. Nothing was changed. ${upgradeAdvice} Until then, keep the client of the server's release.`,
+    `The server at ${endpoint} is too old, and nothing was changed. Use the client of the server's release until it is upgraded. ` +
+      `A node is older than 0.9.0, or maxFeatureLevel holds it below level ${oldestFeatureLevel}. ${upgradeAdvice}`,
     { code: "server_too_old", awsType: "UnsupportedServerVersion", requestId: undefined },
   );
 }

@@ -80,7 +80,7 @@ async function serveEarlier(status: StatusResponse, port = 0): Promise<EarlierSe
 async function assertRefused(call: Promise<unknown>): Promise<void> {
   const { code, message } = await failureOf(call);
   assert.equal(code, "server_too_old");
-  assert.match(message, /Upgrade every node to 0\.9\.0 first.*stop every node.*client of/);
+  assert.match(message, /client of.*Upgrade every node to 0\.9\.0 first.*stop every node/);
 }
 
 const read = { secretId: "db" };

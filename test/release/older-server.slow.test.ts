@@ -88,14 +88,16 @@ describeServer("0.8.0", (server) => {
 
   it("is named by doctor, which does not blame the token", async () => {
     const { exitCode, stdout, stderr } = await server.run("doctor");
-    assert.match(stdout + stderr, /older than 0\.9\.0/);
+    assert.equal(stdout.match(/older than 0\.9\.0/g)?.length, 1);
+    assert.match(stdout, /^error +versions /m);
     assert.doesNotMatch(stdout + stderr, /HOLDFAST_TOKEN/);
     assert.equal(exitCode, 1);
   });
 
   it("shows its version in the status", async () => {
-    const { exitCode, stdout } = await server.run("status");
+    const { exitCode, stdout, stderr } = await server.run("status");
     assert.match(stdout, /\b0\.8\.0\b/);
+    assert.match(stdout + stderr, refusal);
     assert.equal(exitCode, 0);
   });
 });

@@ -6,7 +6,7 @@ import type { ClientOptions } from "../../client/client.ts";
 import { checkIdleTokens } from "../../contract/health/idle-tokens.ts";
 import { checkShares } from "../../contract/health/shares.ts";
 import { checkEnvironments } from "../../contract/health/environments.ts";
-import { notChecked, type Finding } from "../../contract/health/finding.ts";
+import { errorOf, notChecked, type Finding } from "../../contract/health/finding.ts";
 import {
   healthObstacle,
   regionFindings,
@@ -117,9 +117,15 @@ async function leaderFindings(
     using client = await connect(briefly(options, request.runKeyPrograms ? keyProgramsMs : 0));
     return (await client.checkHealth(request)).findings;
   } catch (error) {
-    if (!isCallError(error)) throw error;
+    if (!isCallError(error) || error.code === "server_too_old") throw error;
     return error.message;
   }
+}
+
+/** No check runs against a server that is too old, so this is its only finding. Throws any other error. */
+export function oldServerFindings(error: unknown): Finding[] {
+  if (!isCallError(error) || error.code !== "server_too_old") throw error;
+  return [{ check: "versions", ...errorOf(error.message, "See docs/operate/upgrades.md.") }];
 }
 
 export function findingsJson(findings: readonly Finding[]): readonly object[] {

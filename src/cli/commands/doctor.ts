@@ -32,6 +32,7 @@ import {
   environmentFindings,
   findingLines,
   findingsJson,
+  oldServerFindings,
   surveyRegion,
 } from "./doctor-region.ts";
 import { endpointProblem } from "../../contract/health/sites.ts";
@@ -176,6 +177,7 @@ async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promi
     return problem === undefined ? findings : [...findings, { check: "connection", ...problem }];
   } catch (error) {
     if (!isCallError(error)) throw error;
+    if (error.code === "server_too_old") return oldServerFindings(error);
     if (!isOutage(error.code)) {
       const remedy =
         "Set HOLDFAST_TOKEN to a valid access token. A region that follows the identities of another accepts only that region's tokens.";

@@ -28,7 +28,7 @@ import {
   type FoundNode,
   type NodeOptions,
 } from "../local/operator-socket.ts";
-import { checkRegion, findingLines, findingsJson } from "./doctor-region.ts";
+import { checkRegion, findingLines, findingsJson, oldServerFindings } from "./doctor-region.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface NextOptions extends NodeOptions {
@@ -127,7 +127,8 @@ async function regionStatus(self: Command): Promise<Output> {
   const options = clientOptionsOf(self);
   using client = await connect(options);
   const status = await client.clusterStatus();
-  const findings = await checkRegion(options, surveyFrom(status, Date.now()));
+  const survey = surveyFrom(status, Date.now());
+  const findings = await checkRegion(options, survey).catch(oldServerFindings);
   const state = ["NodeId", "Standing", "Reachable", "Sealed", "Version", "FeatureLevel"];
   const output = reply("StatusResponse", status, {
     columns: ["Members", ...state, "PeerAddress", "GrpcAddress", "HttpsAddress", "ClockSkewMs"],

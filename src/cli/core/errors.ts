@@ -97,7 +97,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   rotation_not_relinked: `Run ${quotedCommand("region status")} to see which region is missing. If you know that none has taken the secret over, add --force.`,
   region_unknown: `Run ${quotedCommand("region status")} to see the linked regions.`,
   unknown_operation: `The server may run an earlier release than this command needs. Run ${quotedCommand("status")} to see its version.`,
-  server_too_old: `Run ${quotedCommand("status")} to see each node's version and feature level.`,
+  server_too_old: `Run ${quotedCommand("status")} to see each node's version, and read docs/operate/upgrades.md.`,
   unknown_node: `${members} the members.`,
   node_id_used: `${members} the IDs in use. The ID of a removed node cannot be reused.`,
   not_a_learner: `${members} the voters and learners.`,
