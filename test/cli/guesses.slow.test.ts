@@ -77,7 +77,7 @@ const guesses: Readonly<Record<string, string>> = {
   "offboard dana": '"holdfast access offboard PERSON"',
   failover: '"holdfast region failover"',
   "server start --data-dir node": "run the command line that first started it",
-  "user create dana": '"holdfast access create NAME"',
+  "user create dana": '"holdfast access create KIND/NAME"',
   "secret rm db": '"holdfast secret delete SECRET"',
   sceret: 'Did you mean "holdfast secret"?',
   "secret list --limt 3": "Did you mean --limit?",

@@ -53,7 +53,7 @@ export const principalCommands = [
     "create a user, a role or a group, with no permissions",
     "role/shop --trust trust.json",
   )
-    .argument("<name>", "user/NAME for a person, role/NAME for an application, or group/NAME")
+    .argument("<kind/name>", "user/NAME for a person, role/NAME for an application, or group/NAME")
     .addOptions(settingOptions)
     .option("--path <path>", "a path in its ARN, such as /ci/; cannot be changed")
     .option("--policy <policy>", "a policy to attach, such as auditor; repeatable", collect)
