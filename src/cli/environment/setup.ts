@@ -277,8 +277,7 @@ async function converted(task: Setup, project: FolderProject): Promise<SetupOutp
     const output = kept(task, project, `It cannot be converted to version 3. ${plan}`);
     return { ...output, isFailure: (yes ?? dryRun) === true };
   }
-  const lines = [...plan.lines, "Version 3 needs this release of Holdfast on every machine."];
-  const { changes, effect } = plan;
+  const { lines, changes, effect } = plan;
   const changed = { ChangedValues: plan.changedValues, ...effectJson(effect) };
   const consent = await consentTo(
     client,

@@ -12,7 +12,8 @@ import type {
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { addVersion } from "./material.ts";
-import { askOtherRegions, managingRegion, mayCreateVersions, otherRegions } from "./regions.ts";
+import { decidesHere } from "../../core/services/regions/identity-home.ts";
+import { askOtherRegions, managingRegion, otherRegions } from "./regions.ts";
 import { markSent } from "./sharing.ts";
 import { mayHaveForgottenUse } from "./used-keys.ts";
 import type { VersionJob } from "./version-job.ts";
@@ -31,7 +32,7 @@ export class KeyLife implements ApplicationKeys {
 
   /** If this region may not create a version now, the job of the managing region adds it later. */
   planCreation({ key, records }: KeyPlan): void {
-    if (!mayCreateVersions(this.#deps, records)) return;
+    if (!decidesHere(records, this.#deps.identity.region)) return;
     const { theftAt } = this.#job;
     addVersion(this.#deps, records, key.id, { isActive: true, isAutomatic: false, theftAt });
   }
@@ -47,7 +48,8 @@ export class KeyLife implements ApplicationKeys {
     if (region !== deps.identity.region && usedAt !== undefined && !isAutomatic) {
       throw refuseCall("kms_rotation_elsewhere", { region });
     }
-    if (versions.length === 0 || !mayCreateVersions(deps, records)) return { awaitedRegions: [] };
+    if (versions.length === 0 || !decidesHere(records, deps.identity.region))
+      return { awaitedRegions: [] };
     const limit = encryptionLimits.versions;
     if (versions.length >= limit && !isAutomatic) {
       // No version for applications is ever removed, so a rejection here would be permanent.

@@ -2,7 +2,7 @@
 import type { PlannedRecords } from "../../core/services/change-records.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import type { KeyReport } from "../../core/services/extensions.ts";
-import { decidesHere, decidingRegion } from "../../core/services/regions/identity-home.ts";
+import { decidingRegion } from "../../core/services/regions/identity-home.ts";
 import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { identityHomeId, recordTables } from "../../core/storage/codecs/record-tables.ts";
 
@@ -30,10 +30,6 @@ export function otherRegions({ identity }: ServiceDeps, records: RecordReader): 
   return regions.filter(
     (each) => each !== identity.region && records.get(knownRegions, each)?.rebuilt !== true,
   );
-}
-
-export function mayCreateVersions(deps: ServiceDeps, records: RecordReader): boolean {
-  return decidesHere(records, deps.identity.region);
 }
 
 /** Has the reports of each region by key ID, or undefined for a region that did not respond. */

@@ -22,7 +22,8 @@ import type { BackupStatus } from "../../generated/public-contract.ts";
 import type { KeyMaterial } from "../../generated/record-types.ts";
 import { awaitsBackup } from "./backups.ts";
 import { addVersion } from "./material.ts";
-import { askOtherRegions, mayCreateVersions, otherRegions, regionsLacking } from "./regions.ts";
+import { decidesHere } from "../../core/services/regions/identity-home.ts";
+import { askOtherRegions, otherRegions, regionsLacking } from "./regions.ts";
 import { encryptingVersion, waitingVersions, withoutVersions } from "./versions.ts";
 
 const { applicationKey: table, key: keys, revocation } = recordTables;
@@ -69,7 +70,7 @@ export class VersionJob extends BackgroundJob {
   async round(): Promise<number> {
     const { services } = this.#deps;
     const { clock, access } = services;
-    if (!mayCreateVersions(services, access.known.records)) {
+    if (!decidesHere(access.known.records, services.identity.region)) {
       this.#scanned = undefined;
       return maxIntervalMs;
     }
@@ -114,7 +115,7 @@ export class VersionJob extends BackgroundJob {
     const { services } = this.#deps;
     const added = await changeRecords(jobCall(this.#deps), (records) => {
       const reason = this.#needOf(records, keyId);
-      if (reason === undefined || !mayCreateVersions(services, records)) return undefined;
+      if (reason === undefined || !decidesHere(records, services.identity.region)) return undefined;
       const traits = { isActive: true, isAutomatic: false, theftAt: this.theftAt };
       return { keyId, versionId: addVersion(services, records, keyId, traits), reason };
     });

@@ -53,9 +53,9 @@ export type EnrollmentRequest = z.infer<typeof requestSchema>;
 export interface Enrolled {
   readonly peerCertificate: string;
   readonly serverCertificate: string;
-  /** The CAs to trust, which may be more than the token names. Absent from an older release. */
-  readonly bundle?: string;
-  readonly generation?: number;
+  /** The CAs to trust, which may be more than the token names. */
+  readonly bundle: string;
+  readonly generation: number;
   /** The peer addresses of the members. */
   readonly through: readonly string[];
   readonly seal: SealKind;

@@ -32,7 +32,7 @@ const rejections: Readonly<Record<string, string>> = {
 export async function enroll(
   { credential, addresses }: JoinToken,
   details: Omit<EnrollmentRequest, "credential">,
-): Promise<Enrolled & { readonly ca: string }> {
+): Promise<Enrolled> {
   const end = performance.now() + retryForMs;
   for (;;) {
     const failures: Error[] = [];
@@ -64,18 +64,14 @@ export async function enroll(
   }
 }
 
-async function enrollAt(
-  address: string,
-  enrollment: EnrollmentRequest,
-): Promise<Enrolled & { readonly ca: string }> {
+async function enrollAt(address: string, enrollment: EnrollmentRequest): Promise<Enrolled> {
   // Nothing secret is sent, and the response counts only if it matches the token's fingerprint.
   const offered = await post(address, { path: "/authority", rejectUnauthorized: false }, "");
   const ca = namedAuthorities(enrollment.credential, offered);
   if (ca === undefined) throw new Error(otherRegion);
   const options = { path: "/enroll", ...trustingNodesOf(ca) };
   const response = await post(address, options, JSON.stringify(enrollment));
-  const enrolled = JSON.parse(response) as Enrolled;
-  return { ...enrolled, ca: enrolled.bundle ?? ca };
+  return JSON.parse(response) as Enrolled;
 }
 
 function rethrowExplained(error: unknown): never {

@@ -258,8 +258,8 @@ async function joining(
   if (enrolled.unsealKey !== undefined) {
     writeDurableFile(keyFile, `${enrolled.unsealKey}\n`, "owner");
   }
-  const { generation = 0, settings } = enrolled;
-  installBundle(directory.ca, enrolled.ca, { clusterId: settings.clusterId, generation });
+  const { generation, settings } = enrolled;
+  installBundle(directory.ca, enrolled.bundle, { clusterId: settings.clusterId, generation });
   writeCertificate(directory.peerCertificate, { cert: enrolled.peerCertificate, key: peer.key });
   writeCertificate(directory.serverCertificate, {
     cert: enrolled.serverCertificate,
