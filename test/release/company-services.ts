@@ -1,7 +1,6 @@
 // The three services of month.slow.test.ts, and the check that each gets its variables.
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
-import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { sdkFor } from "../system/sdk-client.ts";
 import { eventually } from "../support/waiting.ts";
@@ -109,7 +108,7 @@ export async function checkService(
     return Object.fromEntries(await Promise.all(entries));
   }
 
-  using client = new HoldfastClient(optionsFromEnvironment(environment));
+  using client = new company.Client(optionsFromEnvironment(environment));
   const byGrpc = async (secretId: string) =>
     (await client.getSecretValue({ secretId })).secretString;
   let found: unknown;

@@ -7,15 +7,18 @@ import { connect, createServer, type Socket } from "node:net";
 import { dirname, join } from "node:path";
 import { pipeline } from "node:stream";
 import { readEnvFile } from "../../cluster/local/env-file.ts";
+import type { HoldfastClient } from "../../src/client/client.ts";
 import { Background } from "../cli/background.ts";
 import type { ScriptedProvider } from "../support/scripted-provider.ts";
 import { ownHost } from "./initialized-node.ts";
+import type { ReleasedBuild } from "./released-build.ts";
 
 export const [us, eu] = ["us-east-1", "eu-west-1"] as const;
 export type Region = typeof us | typeof eu;
 /** The primary region's further sites. Its first node has the region's name. */
 export type Site = "ohio" | "oregon";
 export type Variables = Record<string, string>;
+type Installable = Pick<ReleasedBuild, "cli" | "HoldfastClient">;
 
 const hosts = {
   [us]: ownHost(31),
@@ -29,6 +32,8 @@ export const publicUrl = `https://${hosts.public}:7401`;
 export class Company implements AsyncDisposable {
   /** The `holdfast` that everyone has installed: a script for Node.js, or an executable. */
   command: string;
+  /** The client library of the services. */
+  Client: typeof HoldfastClient;
   readonly nodes = new Map<Region | Site, Background>();
   readonly #home: string;
   readonly #sockets = new Set<Socket>();
@@ -44,9 +49,15 @@ export class Company implements AsyncDisposable {
     }).listen(port, hosts.public),
   );
 
-  constructor(home: string, command: string) {
+  constructor(home: string, release: Installable) {
     this.#home = home;
-    this.command = command;
+    this.command = release.cli;
+    this.Client = release.HoldfastClient;
+  }
+
+  install(release: Installable): void {
+    this.command = release.cli;
+    this.Client = release.HoldfastClient;
   }
 
   get #program(): readonly [string, ...string[]] {

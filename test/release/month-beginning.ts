@@ -82,7 +82,7 @@ export function describeBeginning(): void {
     "they upgrade the primary region to 0.6.0, while the standby stays on 0.5.0",
     async () => {
       await otto("holdfast backup create before-upgrade.hfb");
-      company.command = (await releasedBuild("0.6.0")).cli;
+      company.install(await releasedBuild("0.6.0"));
       await company.upgrade(us);
 
       await dana("cd shop; holdfast get URL", /^https:\/\/localhost\/$/);
@@ -153,7 +153,7 @@ export function describeBeginning(): void {
   });
 
   chapter("they upgrade both regions to 0.7.0, and convert the last project", async () => {
-    company.command = (await releasedBuild("0.7.0")).cli;
+    company.install(await releasedBuild("0.7.0"));
     await company.upgrade(us);
     await checkProduction();
     await admin("cd shop; holdfast env update prod --share --yes", /eu-west-1/, 1);
@@ -216,7 +216,7 @@ export function describeBeginning(): void {
   });
 
   chapter("they upgrade both regions to 0.8.0", async () => {
-    company.command = (await releasedBuild("0.8.0")).cli;
+    company.install(await releasedBuild("0.8.0"));
     await company.upgrade(us);
     await checkProduction();
     await admin("holdfast access grant company:group/leads own shop/", /eu-west-1/, 1);

@@ -58,8 +58,8 @@ export function setTheScene(): void {
     database = new Database(kept(await postgresServer(this)));
     sso = kept(await ScriptedProvider.start());
     github = kept(await ScriptedProvider.start());
-    const { cli } = await releasedBuild("0.5.0");
-    company = kept(new Company(kept(await temporaryFolder()).path, cli));
+    const release = await releasedBuild("0.5.0");
+    company = kept(new Company(kept(await temporaryFolder()).path, release));
     await company.createRegions();
     admin = company.withToken("admin", company.adminToken(us), "public");
     dana = company.shell("dana");

@@ -4,6 +4,7 @@
 // the database login must work, and GitHub must have the shop's values.
 import assert from "node:assert/strict";
 import { describe } from "mocha";
+import { HoldfastClient } from "../../src/client/client.ts";
 import { GitHubStandIn } from "../features/syncs/stand-ins/github.ts";
 import { serve } from "../features/syncs/stand-ins/stand-in.ts";
 import { builtExecutable } from "../support/built-executable.ts";
@@ -53,7 +54,7 @@ describe("a month in a team's life", function () {
   describeBeginning();
 
   chapter("they upgrade both regions to 0.9.0", async () => {
-    company.command = (await releasedBuild("0.9.0")).cli;
+    company.install(await releasedBuild("0.9.0"));
     for (const region of [us, eu]) company.configure(region, nearGitHub);
     await company.upgrade(us);
     await checkProduction();
@@ -65,7 +66,7 @@ describe("a month in a team's life", function () {
   });
 
   chapter("they upgrade to the executable, and install it from the server", async () => {
-    company.command = (await builtExecutable()).file;
+    company.install({ cli: (await builtExecutable()).file, HoldfastClient });
     await company.upgrade(us);
     await checkProduction();
     await company.upgrade(eu);
