@@ -1,4 +1,4 @@
-// Calls to the API, as code sees them that runs in both the command line and the console.
+// The API client for code that runs in both the command line and the console.
 import { withAllLists } from "../base/message-shape.ts";
 import { messageShapes, type OperationMethods } from "../generated/public-contract.ts";
 import {

@@ -53,7 +53,7 @@ import type {
 
 /**
  * Maps each kind to its command and reply; the unions below derive from it. An unknown kind halts
- * older nodes, so a handler must check `featureLevel` (feature-level.ts) before proposing a new
+ * older nodes, so a handler must check `supports` (feature-level.ts) before proposing a new
  * one.
  */
 export interface CommandReplies {

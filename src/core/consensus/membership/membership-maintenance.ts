@@ -74,7 +74,7 @@ export class MembershipMaintenance {
       const known = announcedBy(nodeId) ?? view.member(nodeId);
       if (known === undefined) return [];
       const { addresses } = known;
-      // Sites are a format of level 17, so a new one waits until the required level is stored.
+      // Level 17 added sites, so the stored site is kept until the required level is stored.
       const site = (featureLevel(view) < required ? view.member(nodeId) : known)?.site;
       // A member that is down counts at the required level, because it cannot return below that.
       const level = Math.max(known.featureLevel ?? required, required);

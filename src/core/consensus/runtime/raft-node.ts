@@ -211,7 +211,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
 
   /**
    * Commands use every format up to `oldestFeatureLevel` without a check. So in a new region, and
-   * on the data of an old release, they wait the few ticks in which the leader stores that level.
+   * on the data of an old release, they wait until the leader has stored that level.
    */
   async #pauseForLevel({ deadlineMs }: ProposalOptions): Promise<void> {
     const { clock, timing } = this.#deps;

@@ -66,7 +66,7 @@ export async function cursorFor(
     region,
     epoch,
     expectsReturn,
-    // Release 0.9.0 lists the keys of all records without this.
+    // Without this flag, 0.9.0 sends the keys of all records instead of the deletions.
     acceptsDeletions: true,
     ...(isSameSequence && { revision, digest }),
   };
