@@ -203,10 +203,7 @@ function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
       records.put(table, peeringTokenId(token), { expiresAt });
     });
     const tokenId = await recordCreator(call, peeringTokenId(token), expiresAt);
-    const addresses = await ownAddresses(group.view);
-    if (addresses.length === 0) {
-      throw refuseCall("region_join_impossible", { reason: "not_listening" });
-    }
+    const addresses = await requireAddresses(group.view);
     const [clusterId, authority] = [service.clusterId, service.authority()];
     const { region } = identity;
     return {
@@ -215,6 +212,13 @@ function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
       tokenId,
     };
   };
+}
+
+/** The other region learns new addresses only by calling one that it knows. */
+async function requireAddresses(view: QueryView): Promise<readonly string[]> {
+  const addresses = await ownAddresses(view);
+  if (addresses.length > 0) return addresses;
+  throw refuseCall("region_join_impossible", { reason: "not_listening" });
 }
 
 function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<"JoinRegion"> {
@@ -230,6 +234,7 @@ function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<
     if (standby && isConfirmed !== true) {
       throw refuseCall("standby_impossible", { reason: "unconfirmed", region: ticket.region });
     }
+    await requireAddresses(group.view);
     const keys = await ownLinkKeys(call, call.keyring);
     const card = await ownCard(service, keys);
     const present = (request: LinkRequest<"join">): Promise<LinkResponse<"join">> =>
