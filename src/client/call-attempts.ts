@@ -66,3 +66,12 @@ export async function errorOf(result: Failed): Promise<HoldfastError> {
   if (result.kind === "failure") return result.error;
   return unreachable(result.node.endpoint, await result.node.explain(connectMs));
 }
+
+/** A node queues reads of environments, whose names end with a slash, in an ARN too. */
+export function mayQueue(method: CallName, request: object): boolean {
+  const { secretId = "", secretIdList = [secretId] } = request as {
+    secretId?: string;
+    secretIdList?: readonly string[];
+  };
+  return method === "GetEnvironment" || secretIdList.some((id) => /\/(-\w{6})?$/.test(id));
+}

@@ -18,7 +18,7 @@ import {
   type WatchResponse,
   type WhoAmIResponse,
 } from "../generated/public-contract.ts";
-import { connectMs, decode, decodedMessages, errorOf, isFinal } from "./call-attempts.ts";
+import { connectMs, decode, decodedMessages, errorOf, isFinal, mayQueue } from "./call-attempts.ts";
 import type { Attempt, BegunStream, Failed, FailureCounts, Success } from "./call-attempts.ts";
 import {
   failureOf,
@@ -264,8 +264,9 @@ export class ClientCalls {
       const failed = needsCheck ? await this.#checkRelease(node, call, end) : undefined;
       return failed ?? { kind: "reply", reply: await this.#accept(node, call, result.reply) };
     }
-    if (!needsCheck || result.kind !== "failure" || !mayBeDueToOldServer(result.error))
+    if (!needsCheck || result.kind !== "failure" || !mayBeDueToOldServer(result.error)) {
       return result;
+    }
     return (await this.#checkRelease(node, call, end)) ?? result;
   }
 
@@ -321,7 +322,8 @@ export class ClientCalls {
 
   /** Sends the call to a node that is connected. */
   async #exchange(node: NodeConnection, call: LogicalCall, end: number): Promise<Attempt<Success>> {
-    const leaving = mayQueue(call) ? new AbortController() : undefined;
+    const isQueued = call.repeatability === "read" && mayQueue(call.method, call.request);
+    const leaving = isQueued ? new AbortController() : undefined;
     const sent = this.#send(node, call, this.#leftMs(end), leaving);
     let result = await this.#survey.unlessSilent(node, sent);
     if (result === undefined) {
@@ -470,14 +472,4 @@ export class ClientCalls {
   #leftMs(end: number): number {
     return Math.max(end - this.#world.clock.monotonicMs(), 0);
   }
-}
-
-/** A node queues reads of environments, whose names end with a slash, in an ARN too. */
-function mayQueue({ method, request, repeatability }: LogicalCall): boolean {
-  if (repeatability !== "read") return false;
-  const { secretId = "", secretIdList = [secretId] } = request as {
-    secretId?: string;
-    secretIdList?: readonly string[];
-  };
-  return method === "GetEnvironment" || secretIdList.some((id) => /\/(-\w{6})?$/.test(id));
 }

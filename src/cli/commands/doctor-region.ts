@@ -122,7 +122,7 @@ async function leaderFindings(
   }
 }
 
-/** No check runs against a server that is too old, so this is its only finding. Throws any other error. */
+/** A server that is too old gets this finding in place of all checks. Throws any other error. */
 export function oldServerFindings(error: unknown): Finding[] {
   if (!isCallError(error) || error.code !== "server_too_old") throw error;
   return [{ check: "versions", ...errorOf(error.message, "See docs/operate/upgrades.md.") }];

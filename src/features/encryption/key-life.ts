@@ -48,8 +48,9 @@ export class KeyLife implements ApplicationKeys {
     if (region !== deps.identity.region && usedAt !== undefined && !isAutomatic) {
       throw refuseCall("kms_rotation_elsewhere", { region });
     }
-    if (versions.length === 0 || !decidesHere(records, deps.identity.region))
+    if (versions.length === 0 || !decidesHere(records, deps.identity.region)) {
       return { awaitedRegions: [] };
+    }
     const limit = encryptionLimits.versions;
     if (versions.length >= limit && !isAutomatic) {
       // No version for applications is ever removed, so a rejection here would be permanent.

@@ -34,7 +34,7 @@ export function withLevelCheck(wire: RegionWire): RegionWire {
   };
 }
 
-/** Stores the level that the response to an offer reports. It falls if the region is rolled back. */
+/** Stores the level in the response to an offer. That level falls if the region is rolled back. */
 export async function noteOfferLevel(
   call: ProposingCall,
   to: KnownRegion,

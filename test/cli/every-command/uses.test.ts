@@ -11,7 +11,7 @@ import { uses } from "./uses.ts";
 const otherKinds = new Set(
   `|risk|action|address|application|arn|backup|change|characters|cidr|cluster-id|command|count|days|decision
   |destination|dialect|digits|dir|dir|s3-url|duration|engine|expression|field|file|folder|format|grouping|hex|host:port
-  |host[:port]|hours|id|id=host[:port]|json|key|key=file|key=value|kind|label|level|month|name
+  |host[:port]|hours|id|id=host[:port]|json|key|key=file|key=value|kind|kind/name|label|level|month|name
   |name=value|number|octal|order|outcome|path|pattern|position|profile|project|resource
   |revision|sha1|shell|source|state|step|subject|template|text|time|token|type|url|user:group
   |variable=reference|variable=value|version`.split(/\s*\|/),

@@ -1,4 +1,4 @@
-// Refuses the calls of a region below feature level 19. region-levels.ts says how its level is known.
+// Refuses the calls of a region below feature level 19. region-levels.ts has the rules.
 import { describeRefusal, refuseCall } from "../../../contract/errors/errors.ts";
 import { oldestFeatureLevel } from "../../../contract/feature-levels.ts";
 import type { KnownRegion } from "../../../generated/record-types.ts";
