@@ -155,7 +155,8 @@ describe("holdfast server", () => {
       }
     }
     assert.ok(certificates().every(({ validTo }) => Date.parse(validTo) > end));
-    assert.doesNotMatch(servers.map(({ output }) => output).join(), /"level":50/);
+    // Until it is ready, a node may report the certificate that it has yet to replace.
+    for (const { output } of servers) assert.doesNotMatch(output, /is ready[^]*"level":50/);
 
     await Promise.all(servers.map((each) => each.stop("SIGKILL")));
     await eventually(() =>
