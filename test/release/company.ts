@@ -220,7 +220,8 @@ export class Company implements AsyncDisposable {
       groups,
     };
     const cli = /#cli=(\S+)/.exec(login.stdout)?.[1];
-    login.process.stdin.end(`${await provider.visit(this.addressOf("public"), { token }, cli)}\n`);
+    const code = await provider.showCode(this.addressOf("public"), { token }, cli);
+    login.process.stdin.end(`${code}\n`);
     assert.equal(await login.ending, 0, login.stdout);
   }
 

@@ -72,6 +72,11 @@ export class ScriptedProvider implements AsyncDisposable {
     return (await send(environment, path, { headers: { cookie } })).headers.location ?? "";
   }
 
+  /** The code that the page shows after `holdfast login --no-browser`, or else its address. */
+  async showCode(environment: Environment, account: Account, cli?: string): Promise<string> {
+    return (await this.visit(environment, account, cli)).replace("/console/#code=", "");
+  }
+
   /** A token as `holdfast login --sso` stores it, or the sign-in page's notice. */
   async signIn(environment: Environment, account: Account): Promise<string> {
     const verifier = randomBytes(32).toString("base64url");

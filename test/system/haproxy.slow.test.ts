@@ -107,7 +107,7 @@ describe("a region and its standby behind HAProxy", function () {
     assert.equal(origin, url);
     const browser = { AWS_ENDPOINT_URL_SECRETS_MANAGER: url, HOLDFAST_CA_FILE: bothCas() };
     const account = { token: { sub: "00u1", email: "sam@example.com", email_verified: true } };
-    login.child.stdin?.end(`${await provider.visit(browser, account, cli)}\n`);
+    login.child.stdin?.end(`${await provider.showCode(browser, account, cli)}\n`);
     await login.exited;
     assert.equal(login.child.exitCode, 0, login.output);
   }

@@ -151,8 +151,12 @@ describe("single sign-on", () => {
     await using login = new Background([...holdfast, "login", "--sso"], environment, node.folder);
     await login.prints(/#cli=\S+\n/);
 
-    const page = await provider.visit(node.environment, dana, /#cli=(\S+)/.exec(login.stderr)?.[1]);
-    login.process.stdin.end(`${page.replace("/console/#code=", "")}\n`);
+    const code = await provider.showCode(
+      node.environment,
+      dana,
+      /#cli=(\S+)/.exec(login.stderr)?.[1],
+    );
+    login.process.stdin.end(`${code}\n`);
 
     assert.equal(await login.ending, 0, login.stderr);
     const read = () => runHoldfast(["secret", "get", "staff/key"], { environment });
