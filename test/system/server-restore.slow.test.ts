@@ -24,8 +24,9 @@ describe("the backup of a lost region", () => {
     assert.match(restored.read("config.json"), /10\.1\.0\.0\/16/);
     assert.doesNotMatch(restored.read("config.json"), /"backup"/);
     assert.match(output, /are not applied: backup\. /);
+    const offline = `holdfast backup restore ${source.replace("--key-file", "--unseal-file")}`;
     assert.match(
-      await restored.output(`holdfast backup restore ${source} --data-dir other --node-id n9`),
+      await restored.output(`${offline} --data-dir other --node-id n9`),
       /not applied: hostNames \(was \["secrets.example.com"\]\), trustedProxies .*, backup\. /,
     );
   });
