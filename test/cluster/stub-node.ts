@@ -12,6 +12,7 @@ import { createServer } from "node:https";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { Server, ServerCredentials, type handleUnaryCall } from "@grpc/grpc-js";
+import { oldestFeatureLevel } from "../../src/contract/feature-levels.ts";
 import { publicService } from "../../src/contract/public-services.ts";
 import { readNodeConfig } from "../../cluster/local/node-config.ts";
 
@@ -49,6 +50,7 @@ const server = createServer(identity, (request, response) => {
 process.on("SIGTERM", () => process.exit(0));
 
 const answers: Readonly<Record<string, () => object>> = {
+  Status: () => ({ releaseFeatureLevel: oldestFeatureLevel }),
   InviteMember: () => ({ token: `ticket of ${nodeId}`, through: [listen.peer] }),
   ListMembers: () => ({ leader, members: members().map((id) => ({ nodeId: id })) }),
 };

@@ -185,7 +185,7 @@ describe("the package, installed from its tarball", () => {
     assert.deepEqual(own, [join(installed.folder, "dist/client/client.cjs")]);
     assert.doesNotMatch(loaded, /level|\.node$/m);
     // The bundler names each module in a comment.
-    const modules = readFileSync(own[0] ?? "", "utf8").matchAll(/^\/\/ dist\/src\/(\w+)\//gm);
+    const modules = readFileSync(own[0] ?? "", "utf8").matchAll(/^\/\/ src\/(\w+)\//gm);
     const folders = new Set(Array.from(modules, ([, folder]) => folder));
     assert.deepEqual([...folders].sort(), ["base", "client", "contract", "generated"]);
   });
