@@ -202,9 +202,9 @@ describe("an offline copy", () => {
 
   it("is the only source of run --offline", async () => {
     await load("online");
-    const environment = { ...node.environment, XDG_CONFIG_HOME: config, A: "{{holdfast:used}}" };
+    const environment = { ...node.environment, XDG_CONFIG_HOME: config };
 
-    const args = ["run", "--offline", "-e", home, "--", "true"];
+    const args = ["run", "--offline", "-e", home, "--env", "A=used", "--", "true"];
     assert.match((await runHoldfast(args, { environment })).stderr, /not in the offline copy/);
   });
 

@@ -72,7 +72,7 @@ describe("giving secrets to a program", () => {
       writeFileSync(join(node.folder, "app.env"), `\ufeffFILE=${arn}:password::\r\nPLAIN=db\r\n`);
       const flags = `--no-mask --from app --from-prefix p/ --env ONE=db#password --env-file app.env`;
 
-      const { stdout, stderr } = await finished(runLine(flags, "env"), {
+      const { stdout, stderr } = await finished(runLine(`${flags} --resolve-inherited`, "env"), {
         USER: "inherited",
         ECS: `${arn}:password::`,
         CFN: "<{{resolve:secretsmanager:db:SecretString:password}}>",

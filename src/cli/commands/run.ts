@@ -61,6 +61,7 @@ export const commands = [
       "the same, also for a pipe; Node.js itself reads --env-file first",
       collect,
     )
+    .option("--resolve-inherited", "also resolve references in the variables that run inherits")
     .option("--set <variable=value>", "a plain value that wins over all else; repeatable", collect)
     .option("--overrides <file>", "a .env file that wins over every source; repeatable", collect)
     .option("--overrides-if-exists <file>", "the same, for a file that may be absent", collect)

@@ -41,6 +41,8 @@ export interface EnvFile {
 
 export interface Sources {
   readonly inherited: NodeJS.ProcessEnv;
+  /** Without it, `inherited` is text, because a stranger may have written some of it. */
+  readonly resolveInherited?: true | undefined;
   /** Every other source but `inherited` wins over its variables. */
   readonly environment: Environment | undefined;
   /** The project's overrides of that environment. */
@@ -116,9 +118,7 @@ export async function buildEnvironment(
     else overrideVariable(variable, overrides.get(name)?.template ?? [], resolver);
   }
   applyOverrides(chosen, overrides, layers, resolver);
-  for (const entry of Object.entries(withoutOwnCredentials(sources.inherited, sources.tokens))) {
-    if (!chosen.has(entry[0])) choose(chosen, embedded(entry, "the environment"));
-  }
+  for (const variable of inheritedVariables(sources, chosen)) chosen.set(variable.name, variable);
   await requireSecrets(
     named
       .slice(named.length - sources.explicit.length)
@@ -183,16 +183,29 @@ function requireHarmless({ name, origin }: Variable, { project }: Sources): void
   );
 }
 
-/** The first inherited variable that refers to a secret, or tries to. */
-export function inheritedReference(inherited: NodeJS.ProcessEnv): string | undefined {
-  return Object.entries(withoutOwnCredentials(inherited, [])).find((entry) => {
-    try {
-      return embedded(entry, "").template.some((part) => typeof part !== "string");
-    } catch (error) {
-      if (error instanceof ResolveError) return true;
-      throw error;
-    }
-  })?.[0];
+/** Those that no source has set. */
+function inheritedVariables(sources: Sources, chosen: ReadonlyMap<string, unknown>): Variable[] {
+  const origin = "the environment";
+  const all = Object.entries(withoutOwnCredentials(sources.inherited, sources.tokens));
+  const entries = all.filter(([name]) => !chosen.has(name));
+  if (sources.resolveInherited) return entries.map((entry) => embedded(entry, origin));
+  const names = entries.filter(looksLikeReference).map(([name]) => name);
+  if (names.length > 0) {
+    sources.warn(
+      `Not resolving what looks like a reference in ${names.join(", ")}. If you trust every inherited variable, add --resolve-inherited.`,
+    );
+  }
+  return entries.map(([name, value]) => ({ name, template: [value], origin }));
+}
+
+/** Whether the variable refers to a secret, or tries to. */
+function looksLikeReference(entry: readonly [string, string]): boolean {
+  try {
+    return embedded(entry, "").template.some((part) => typeof part !== "string");
+  } catch (error) {
+    if (error instanceof ResolveError) return true;
+    throw error;
+  }
 }
 
 /** What `--env` reads in `text`, if that is one reference and no more. Throws `ResolveError`. */

@@ -6,7 +6,7 @@ import { oneLine, printErr } from "../../base/terminal.ts";
 import { keyValue, type KeyValue } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
 import { projectOverrides, readEnvFiles, type FileChoices } from "./env-files.ts";
-import { inheritedReference, soleReference, type EnvFile, type Sources } from "./environment.ts";
+import { soleReference, type EnvFile, type Sources } from "./environment.ts";
 import { nearestFile } from "../core/found-file.ts";
 import type { ProjectEnvironment } from "./project-file.ts";
 import {
@@ -31,6 +31,7 @@ export interface SourceOptions {
   readonly env?: readonly KeyValue[];
   readonly envFile?: readonly string[];
   readonly fromFile?: readonly string[];
+  readonly resolveInherited?: true;
   readonly file?: readonly string[];
   readonly set?: readonly string[];
   readonly overrides?: readonly string[];
@@ -64,6 +65,7 @@ export async function sourcesOf(
   return {
     warn,
     tokens,
+    resolveInherited: options.resolveInherited,
     files,
     values,
     asFiles: (options.file ?? []).map(fileVariable),
@@ -145,18 +147,17 @@ async function projectFor(
 }
 
 function otherSource(options: SourceOptions): string | undefined {
-  const { from, fromPrefix, env, envFile, fromFile } = options;
+  const { from, fromPrefix, env, envFile, fromFile, resolveInherited } = options;
   const flags = {
     from,
     "from-prefix": fromPrefix,
     env,
     "env-file": envFile,
     "from-file": fromFile,
+    "resolve-inherited": resolveInherited,
   };
   const [flag] = Object.entries(flags).find(([, list]) => list !== undefined) ?? [];
-  if (flag !== undefined) return `--${flag} names the secrets`;
-  const variable = inheritedReference(process.env);
-  return variable && `${variable} refers to a secret`;
+  return flag && `--${flag} names the secrets`;
 }
 
 function joined<Item>(...lists: readonly (readonly Item[] | undefined)[]): Item[] {
