@@ -114,7 +114,8 @@ function templateFile(
       source,
       destination,
       template,
-      settings: fileSettings(config),
+      // A template's command may give the group access, and nobody is there to see a later refusal.
+      settings: { ...fileSettings(config), keepsGroupAccess: true },
       command: argv && { argv, timeout, ...context },
       marker: join(state ?? dirname(destination), `${companionName(destination)}.due`),
     };

@@ -185,9 +185,6 @@ export class Templates {
 
   #reportRendered({ destination }: TemplateFile, staged: StagedFile | undefined): void {
     if (staged?.state !== "same") this.#log.info({ destination }, "Rendered a template");
-    if (staged?.isExposed === true && !this.#rendered.has(destination)) {
-      this.#log.warn({ destination }, "Every user can read the file; set the template's mode");
-    }
     this.#rendered.add(destination);
   }
 

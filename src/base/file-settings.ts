@@ -8,6 +8,8 @@ export interface FileSettings {
   readonly mode?: number;
   readonly uid?: number;
   readonly gid?: number;
+  /** An existing file that its group can read needs no `mode`. */
+  readonly keepsGroupAccess?: true;
 }
 
 export interface ModeAndOwner {

@@ -1,6 +1,7 @@
 // Writes a file that the user names: that of `inject`, of the agent and of `export`. Only the
-// content changes. A regular file is replaced atomically by one with the same attributes, or
-// rewritten in place where a replacement would lose something. See docs/reference/formats.md.
+// content changes, and only its owner may read it unless a mode is given. A regular file is
+// replaced atomically by one with the same attributes, or rewritten in place where a replacement
+// would lose something. See docs/reference/formats.md.
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import fs, { constants, type Stats } from "node:fs";
@@ -13,8 +14,6 @@ import { sync } from "./whole-file.ts";
 export interface StagedFile extends Disposable {
   /** A `stream` is a pipe, a device or a descriptor of this process. */
   readonly state: "absent" | "different" | "same" | "stream";
-  /** Every user may read it, and no mode was requested. */
-  readonly isExposed: boolean;
   /** What a file that is `different` or the `same` contains, if it can be read. */
   readonly previous?: Buffer | undefined;
   /** If it fails, the file has its previous content. */
@@ -35,11 +34,7 @@ export function stageFile(path: string, content: Buffer, settings: FileSettings)
   if (typeof target === "number") return streamed(target, content);
   const old = fs.statSync(target, { throwIfNoEntry: false });
   if (old === undefined) {
-    return {
-      state: "absent",
-      isExposed: false,
-      ...replacing(target, content, { mode: 0o600, ...settings }),
-    };
+    return { state: "absent", ...replacing(target, content, { mode: 0o600, ...settings }) };
   }
   if (old.isDirectory() || old.isBlockDevice()) throw new TextError("it is a directory or a disk");
   if (!old.isFile() || target.startsWith("/proc/")) return streamed(target, content);
@@ -53,16 +48,29 @@ function stageOver(
   settings: FileSettings,
 ): StagedFile {
   if (settings.uid === undefined) requireNotPlanted(old, fs.statSync(dirname(target)));
-  const isExposed = settings.mode === undefined && (old.mode & 0o004) !== 0;
+  requirePrivate(old, settings);
   const isReadable = old.size <= Math.max(content.length, maxFileBytes.import) && mayRead(target);
   const previous = isReadable ? fs.readFileSync(target) : undefined;
   if (previous?.equals(content) === true) {
-    return { state: "same", isExposed, previous, ...inPlace(target, undefined, settings) };
+    return { state: "same", previous, ...inPlace(target, undefined, settings) };
   }
   const kept = { mode: old.mode & 0o7777, uid: old.uid, gid: old.gid, ...settings };
   const staged =
     replacingIfPossible(target, content, old, kept) ?? inPlace(target, content, settings);
-  return { state: "different", isExposed, previous, ...staged };
+  return { state: "different", previous, ...staged };
+}
+
+/**
+ * Keeping such a mode could leak the secret, and narrowing it could lock out the service that reads
+ * the file. A group may be every user, as `staff` is on macOS. Its bits also show an ACL's readers.
+ */
+function requirePrivate({ mode }: Stats, settings: FileSettings): void {
+  const readers = mode & (settings.keepsGroupAccess ? 0o004 : 0o044);
+  if (readers === 0 || settings.mode !== undefined) return;
+  const kept = (mode & 0o777).toString(8).padStart(4, "0");
+  throw new TextError(
+    `users besides its owner can read it; add --mode 0600, or --mode ${kept} if they need it (for the agent, set the template's "mode")`,
+  );
 }
 
 /** In a directory like /tmp, any user can create the file first, and would go on owning it. */
@@ -120,7 +128,7 @@ function streamed(target: string | number, content: Buffer): StagedFile {
       if (fd !== target) fs.closeSync(fd);
     }
   };
-  return { state: "stream", isExposed: false, commit, [Symbol.dispose]: () => undefined };
+  return { state: "stream", commit, [Symbol.dispose]: () => undefined };
 }
 
 /** A pipe may be non-blocking and full. */

@@ -154,7 +154,7 @@ describe("the agent's templates", () => {
     const { folder, path, read, configure, put } = site("full");
     configure(record);
     for (const part of ["cert", "key"]) {
-      fs.writeFileSync(path(part), "old");
+      fs.writeFileSync(path(part), "old", { mode: 0o600 });
       fs.linkSync(path(part), path(`${part}.link`));
     }
     await put("new", "x".repeat(9_000));
@@ -169,6 +169,22 @@ describe("the agent's templates", () => {
     await agent.ending;
 
     assert.deepEqual(["cert", "key", "seen"].map(read), ["old", "old", ""]);
+  });
+
+  it("are not written to a file that everyone can read, unless they have a mode", async () => {
+    const { path, read, has, configure, put, start } = site("open");
+    configure("", 'mode = "0644"');
+    for (const part of ["cert", "key"]) {
+      fs.writeFileSync(path(part), "old");
+      fs.chmodSync(path(part), 0o644);
+    }
+    await put("new");
+
+    await using agent = start();
+    await agent.prints(/users besides its owner can read it/);
+    await has("key", "new");
+
+    assert.equal(read("cert"), "old");
   });
 
   it("are rejected if two lead to one file", async () => {

@@ -45,7 +45,7 @@ describe("a rendered file", () => {
     test.skip();
   }
 
-  const old = "echo 'old and longer' > out";
+  const old = "echo 'old and longer' > out; chmod 600 out";
   const cases: readonly (readonly [name: string, script: string, user?: number])[] = [
     ["a mode", `${old}; chmod 440 out`],
     ["an owner", `${old}; chown 12345:54321 out; chmod 2640 out`, 0],
@@ -70,8 +70,11 @@ describe("a rendered file", () => {
         sh("find . -printf '%p %y %m %U:%G %n %l\\n' | sort; getfacl -n out");
       const before = attributes();
 
-      assert.deepEqual([write("out", {}, user), write("out", {}, user)], ["different", "same"]);
+      const mode = fs.statSync(path("out")).mode & 0o7777;
+      const settings = (mode & 0o044) === 0 ? {} : { mode };
+      const states = [write("out", settings, user), write("out", settings, user)];
 
+      assert.deepEqual(states, ["different", "same"]);
       assert.equal(attributes(), before);
       assert.equal(sh("find . -type f -exec sh -c 'cat $0; echo' {} ';' | uniq"), "new\n");
     });
@@ -128,7 +131,7 @@ describe("a rendered file", () => {
 
   it("is not written to a file that another user has put into a shared directory", function () {
     requireRoot(this);
-    sh(`touch out; chown ${nobody} out; chmod 1777 .`);
+    sh(`${old}; chown ${nobody} out; chmod 1777 .`);
 
     assert.throws(() => write("out"), /another user's file/);
     assert.equal(write("out", { uid: nobody }), "different");

@@ -58,7 +58,7 @@ describe("commands while the nearest region fails", () => {
       agent.prints(/only an older version/),
       all.prints(/lacks those[^]*keeps running/),
     ]);
-    await using exporting = start("export - --format json");
+    await using exporting = start("export - --format json --prefix p/");
     assert.deepEqual([await exporting.ending, exporting.stdout], [1, ""]);
     await operate("unseal");
 

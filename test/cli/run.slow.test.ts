@@ -371,20 +371,19 @@ describe("giving secrets to a program", () => {
       const path = (name: string): string => join(folder, name);
       writeFileSync(path("good"), "url={{ holdfast:app#db-url }}\r\n");
       writeFileSync(path("bad"), "{{ holdfast:db#password }} {{ holdfast:db#nothing }}");
-      writeFileSync(path("out"), "old", { mode: 0o644 });
+      writeFileSync(path("out"), "old", { mode: 0o400 });
       const inject = (source: string, out: string): ReturnType<typeof finished> =>
         finished([...holdfast, "inject", path(source), "--out", path(out)]);
       const before = statSync(path("out")).ino;
 
       const written = await inject("good", "out");
       assert.equal(written.ending, 0);
-      assert.match(written.stderr, /Every user can read/);
       assert.match((await inject("bad", "out")).stderr, /db#nothing: the value has no such key/);
       assert.match((await inject("good", "good")).stderr, /it is the template/);
       assert.match((await inject("good", "no/out")).stderr, /Cannot write .*ENOENT/);
 
       assert.equal(readFileSync(path("out"), "utf8"), "url=pg://s3cret%2Fpw@h\r\n");
-      assert.equal(statSync(path("out")).mode & 0o777, 0o644);
+      assert.equal(statSync(path("out")).mode & 0o777, 0o400);
       assert.notEqual(statSync(path("out")).ino, before);
       assert.deepEqual(readdirSync(folder).sort(), ["bad", "good", "out"]);
     });

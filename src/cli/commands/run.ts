@@ -10,13 +10,7 @@ import {
   profileOfChildren,
   tokenReader,
 } from "../core/connection.ts";
-import {
-  readBytes,
-  modeAndOwner,
-  fileSettingsOf,
-  exposureWarning,
-  environmentOption,
-} from "../core/input.ts";
+import { readBytes, modeAndOwner, fileSettingsOf, environmentOption } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type { ModeAndOwner } from "../../base/file-settings.ts";
@@ -147,7 +141,6 @@ async function inject(
   if (destination === undefined) return { raw: content };
   using file = stageRendered(content, { source, destination, settings });
   file.commit();
-  if (file.isExposed) printWarning(exposureWarning(destination), self);
   return undefined;
 }
 

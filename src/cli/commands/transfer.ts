@@ -28,6 +28,7 @@ import type { ClientOptions } from "../../client/client.ts";
 import { type End, endText, regionEnd } from "../core/ends.ts";
 import type { Environment } from "../run/project.ts";
 import { jsonFields } from "../../base/json-object.ts";
+import { definedFolder } from "../../contract/environment-definition.ts";
 import { literal } from "../../contract/references.ts";
 import { siblingWarning, warnIfPartial } from "../core/partial-list.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -133,9 +134,9 @@ export const commands = [
     .addOption(
       new Option("--from <secret>", "export one secret; to a file, its keys").conflicts("prefix"),
     )
-    .option("--prefix <prefix>", "export the secrets under this prefix; outside a project: all")
+    .option("--prefix <prefix>", "export the secrets under this prefix; '' is every secret")
     .addOptions([...modeAndOwner, ...sharedOptions])
-    .details(`${locations}\nA file holds plaintext. A new one gets mode 0600.`)
+    .details(`${locations}\nA file holds plaintext.`)
     .run(async (destination: string | undefined, options: ExportOptions, self: Command) => {
       if (options.githubEnv === undefined) {
         return exportSecrets(destination ?? failForMissing(self, "destination"), options, self);
@@ -317,6 +318,11 @@ async function exportSecrets(
   if (options.at !== undefined) {
     throw new UsageError("--at needs a file, and an environment: add -e");
   }
+  if ((options.from ?? options.prefix) === undefined) {
+    throw new UsageError(
+      "Name what to export: -e ENVIRONMENT for a file, --prefix PREFIX, or --from SECRET",
+    );
+  }
   collectGarbageEarly();
   const access = ownRegion(self);
   using client = await connect(access);
@@ -338,12 +344,7 @@ async function exportSecrets(
   for (const warning of surprisesIn(contents, options.prefix)) {
     printWarning(warning, self);
   }
-  if (contents.secrets.length + contents.entries.length === 0) {
-    throw new TransferError(
-      "There is no secret to export",
-      `Run ${quotedCommand("secret list")} to see the secrets.`,
-    );
-  }
+  requireSomething(contents, options);
   if (store === "aws") {
     const { Aws } = await import("../transfer/aws.ts");
     using to = new Aws(options.rate);
@@ -358,6 +359,16 @@ async function exportSecrets(
   const { Vault } = await import("../transfer/vault.ts");
   using to = await Vault.open(path, options.rate);
   return ended(await transfer(relative, to, { Source, Destination: to.end }, options));
+}
+
+/** The definitions of empty environments would replace a file's values with none. */
+function requireSomething({ secrets, entries }: Contents, { from }: ExportOptions): void {
+  const hasValue = secrets.some(({ name }) => definedFolder(name) === undefined);
+  if (hasValue || from !== undefined || entries.length > 0) return;
+  throw new TransferError(
+    "There is no secret to export, and no variable",
+    `Run ${quotedCommand("secret list")} to see the secrets.`,
+  );
 }
 
 function withoutPrefix({ secrets, entries }: Contents, { prefix = "" }: Options): Contents {

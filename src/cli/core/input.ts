@@ -102,7 +102,7 @@ export function printWarnings({ findings }: { readonly findings: readonly Policy
 }
 
 export const modeAndOwner = [
-  new Option("--mode <octal>", "the file's mode; default: as it is, or 0600 for a new file"),
+  new Option("--mode <octal>", "the file's mode; needed if others than its owner may read it"),
   new Option("--owner <user:group>", "the file's owner or group, or both; default: as they are"),
 ];
 
@@ -117,10 +117,6 @@ export function fileSettingsOf(options: ModeAndOwner, file: string | undefined):
     if (!(error instanceof TextError)) throw error;
     throw new UsageError(`Cannot write "${file ?? ""}": ${error.message}`);
   }
-}
-
-export function exposureWarning(file: string): string {
-  return `Every user can read "${file}". Use --mode 0600, or --mode 0644 if that is intended.`;
 }
 
 export const environmentOption = new Option(

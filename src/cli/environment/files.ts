@@ -17,7 +17,6 @@ import {
 } from "../../features/environments/shared/imported.ts";
 import { referencesIn } from "../../features/environments/shared/links.ts";
 import { maxSecretsInFolder } from "../../features/environments/shared/variables.ts";
-import { ResolveError } from "../../contract/references.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { regionEnd, type End } from "../core/ends.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
@@ -246,6 +245,13 @@ export async function exportEnvironment(
   const fields = await (at === undefined
     ? readFields(session, contents, options)
     : readWholeAt(session, at));
+  if (fields.size === 0) {
+    throw new CommandFailure(
+      "incomplete",
+      `Nothing was written. There is no variable to export in ${labelOf(environment)}`,
+      `Check the environment with ${quotedCommand("list", { environment: environment.name })}.`,
+    );
+  }
   for (const name of (at === undefined ? session.variables : fields).keys()) {
     if (isGuardedInEnvironment(name)) {
       contents.report("note", name, `it controls ${describeWhatItControls(name)}`);
@@ -259,8 +265,7 @@ export async function exportEnvironment(
     Destination: destination,
   };
   const variables = `${fields.size} variable${fields.size === 1 ? "" : "s"} of ${labelOf(environment)}`;
-  const isEmpty = (at === undefined ? session.variables : fields).size === 0;
-  return exportFile(contents, options.file, ends, { ...options, from: name, variables, isEmpty });
+  return exportFile(contents, options.file, ends, { ...options, from: name, variables });
 }
 
 /** Returns the JSON of each value, and reports to `contents` what it leaves out. */
@@ -283,9 +288,6 @@ async function readFields(
   await session.read();
   await session.attemptUnreadable();
   for (const gap of session.gaps()) leaveOut(environment.name, gap);
-  if (session.variables.size === 0 && session.definition === undefined) {
-    throw new ResolveError(`There is no variable in ${labelOf(environment)}`);
-  }
   const fields = new Map<string, string>();
   for (const [name, variable] of session.variables) {
     const outcome = await session.outcome(variable);

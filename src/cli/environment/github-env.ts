@@ -68,7 +68,7 @@ async function readValues(session: Session): Promise<Values> {
   await session.attemptUnreadable();
   const [gap] = session.gaps();
   if (gap !== undefined) throw nothingWritten(gap, "A job gets all variables or none.");
-  if (session.variables.size === 0 && session.definition === undefined) {
+  if (session.variables.size === 0) {
     throw new ResolveError(`There is no variable in ${labelOf(session.environment)}`);
   }
   const problems = [...session.variables.keys()].flatMap((name) => findNameProblem(name) ?? []);

@@ -1,12 +1,11 @@
 // `holdfast export` to a file or a pipe.
+import { statSync } from "node:fs";
 import type { FileSettings } from "../../base/file-settings.ts";
 import { jsonFields } from "../../base/json-object.ts";
-import { stageFile, type StagedFile } from "../../base/rendered-file.ts";
-import { printErr, oneLine } from "../../base/terminal.ts";
+import { stageFile, targetOf } from "../../base/rendered-file.ts";
+import { printErr } from "../../base/terminal.ts";
 import { maxFileBytes, readFailure, TextError, decodeText } from "../../base/text-file.ts";
-import { definedFolder } from "../../contract/environment-definition.ts";
 import { UsageError } from "../core/errors.ts";
-import { exposureWarning } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
 import {
   renderFields,
@@ -29,8 +28,6 @@ import { currentOf, TransferError, type Contents, type Secret } from "./secrets.
 export interface ExportFileOptions extends TransferOptions, FileOptions {
   readonly from?: string;
   readonly settings: FileSettings;
-  /** Whether the source has no variable. By default, whether it has only definitions. */
-  readonly isEmpty?: boolean;
 }
 
 /** Rendering and checking a file takes several copies of its values. */
@@ -44,9 +41,7 @@ export function exportFile(
 ): Output {
   const { secrets, entries } = contents;
   const content = checkedContent(contents, file, options);
-  const { isEmpty = secrets.every(({ name }) => definedFolder(`/${name}`) !== undefined) } =
-    options;
-  if (file !== "-" && !write(file, content, { ...options, isEmpty })) {
+  if (file !== "-" && !write(file, content, options)) {
     return { json: { ...ends, ...planJson([]) }, text: `Kept ${file}.` };
   }
   const created = secrets.map(({ name }) => ({ action: "create", name }) as const);
@@ -124,23 +119,16 @@ function keysOf(
 function write(file: string, content: Buffer, options: ExportFileOptions): boolean {
   const { existing, dryRun, settings } = options;
   try {
+    if (isKept(file, existing)) return false;
     using staged = stageFile(
       file,
       dryRun === true ? Buffer.alloc(content.length) : content,
       settings,
     );
-    if (isKept(staged, file, existing)) return false;
-    if (options.isEmpty && staged.previous?.length && !staged.previous.equals(content)) {
-      throw new TransferError(
-        `Nothing was written: there is no variable to export, and "${file}" is not empty`,
-        "Check the environment's name, or delete the file first.",
-      );
-    }
     const dropped = droppedNames(staged.previous, content, options);
     if (dropped !== undefined) {
       printErr(`${entryText({ action: "update", name: file, detail: dropped })}\n`);
     }
-    if (staged.isExposed) printErr(`Warning: ${oneLine(exposureWarning(file))}\n`);
     if (dryRun !== true) staged.commit();
     return true;
   } catch (error) {
@@ -152,12 +140,11 @@ function write(file: string, content: Buffer, options: ExportFileOptions): boole
   }
 }
 
-function isKept(
-  { state }: StagedFile,
-  file: string,
-  existing: ExportFileOptions["existing"],
-): boolean {
-  if (state === "absent" || state === "stream") return false;
+function isKept(file: string, existing: ExportFileOptions["existing"]): boolean {
+  const target = targetOf(file);
+  const isFile =
+    typeof target === "string" && statSync(target, { throwIfNoEntry: false })?.isFile();
+  if (isFile !== true) return false;
   if (existing === "fail") {
     throw new UsageError(`"${file}" exists: use --existing overwrite to replace it`);
   }

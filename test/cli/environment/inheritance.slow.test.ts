@@ -121,7 +121,7 @@ describe("inherited variables on the command line", () => {
     await space.fails("set -e APP/empty/ .environment=x --force", /is reserved/);
 
     assert.match(await space.ok("list -e APP/empty/"), /has no variables/);
-    assert.deepEqual(JSON.parse(await space.ok("export - --format json -e APP/empty/")), {});
+    await space.fails("export - --format json -e APP/empty/", /no variable to export/);
   });
 
   it("keeps the results of version 2, and warns where they surprise", async () => {

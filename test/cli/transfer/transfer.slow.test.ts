@@ -113,7 +113,7 @@ describe("import and export", () => {
       file("only.json", { "a b": "hunter", lost: "hunter" });
 
       const plan = await holdfast(
-        "export FOLDER/only.json --from only --existing overwrite --dry-run",
+        "export FOLDER/only.json --from only --existing overwrite --mode 0600 --dry-run",
         0,
         { HOLDFAST_TOKEN },
       );

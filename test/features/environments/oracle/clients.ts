@@ -178,11 +178,11 @@ export const clients: readonly Client[] = [
     name: "export",
     share: 0.04,
     errors: exitCodes,
-    read: async (caller, folder) =>
-      printed(
-        await caller.type("export", "-", "--format", "json", "-e", folder),
-        (text) => JSON.parse(text) as Variables,
-      ),
+    read: async (caller, folder) => {
+      const run = await caller.type("export", "-", "--format", "json", "-e", folder);
+      if (run.stderr.includes("no variable to export")) return { variables: {} };
+      return printed(run, (text) => JSON.parse(text) as Variables);
+    },
   },
   {
     name: "get",
