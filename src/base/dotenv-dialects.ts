@@ -30,8 +30,9 @@ const controls: Readonly<Record<string, string>> = {
   v: "\v",
 };
 
+/** It leaves out `NAME: value`, so that YAML from a pipe is not read by the rules of .env files. */
 const ordinaryAssignment =
-  /(?:export[ \t]+)?(?<key>[\p{L}\p{N}_.-]+)[ \t]*(?:=|:(?=[ \t]))(?<raw>[ \t]*(?:'[^']*'|"(?:\\[^]|[^"\\])*")|(?![ \t]*['"])[^\n]*)[ \t]*(?:#[^\n]*)?(?=\n|$)/uy;
+  /(?:export[ \t]+)?(?<key>[\p{L}\p{N}_.-]+)[ \t]*=(?<raw>[ \t]*(?:'[^']*'|"(?:\\[^]|[^"\\])*")|(?![ \t]*['"])[^\n]*)[ \t]*(?:#[^\n]*)?(?=\n|$)/uy;
 
 /** `node` only checks an export, because releases of Node.js read other lines differently. */
 export const grammars: Readonly<Record<Dialect | "node" | "ordinary" | "editor", Grammar>> = {

@@ -26,6 +26,8 @@ export interface Assignment {
   readonly lastLine: number;
   /** False for a word on its own, which may be a piece of a value and is never shown. */
   readonly isKey: boolean;
+  /** The quotation mark with which its value begins, if it has one. */
+  readonly quote: string | undefined;
   /** It ends at a # that does not look like a comment. */
   readonly isCut: boolean;
   /** The value as it is written, without what a backslash or single quotes make literal. */
@@ -72,6 +74,7 @@ export function readAs(
         line,
         lastLine: scanner.line,
         isKey: raw !== undefined,
+        quote: /^\s*(['"])/.exec(raw ?? "")?.[1],
         isCut,
         expandable: expandableIn(raw),
       });
@@ -171,16 +174,26 @@ export function parseDotenv(text: string, dialect?: Dialect | "ordinary" | "edit
   throw new DialectError(
     `in the ${dialect} dialect, line ${open.line}${open.isKey ? ` (${open.key})` : ""} depends on a ` +
       "variable that the file does not set, a command, or the reader's release; write the value " +
-      "out in quotes",
+      (open.quote === undefined ? "out in quotes" : "out without that part"),
     ({ option }) => `, or choose another ${option}`,
   );
 }
 
 function ambiguity(assignments: readonly Assignment[]): TextError {
+  const unquoted = assignments.filter(({ quote }) => quote !== "'");
+  const [shown, cause] =
+    unquoted.length > 0
+      ? [
+          unquoted,
+          "a #, a backslash, a backtick, or a $ other than ${NAME} of an earlier line; write the value out in single quotes",
+        ]
+      : [
+          assignments,
+          "a backslash that some take for an escape; write the value that the program should get without quotes",
+        ];
+  const places = firstOf(shown.map(({ key, line }) => `${key} on line ${line}`));
   return new DialectError(
-    `programs read ${firstOf(assignments.map(({ key, line }) => `${key} on line ${line}`))} in ` +
-      "different ways, because of a #, a backslash, a backtick, or a $ other than ${NAME} of an " +
-      "earlier line; write the value out in single quotes",
+    `programs read ${places} in different ways, because of ${cause}`,
     ({ naming }) => `, or name the program that reads the whole file ${naming}`,
   );
 }
@@ -239,26 +252,6 @@ function* defaultsIn(assignments: readonly Assignment[]): Generator<Note> {
   }
 }
 
-/**
- * For a file that a developer writes for Holdfast itself. The readers of Docker and systemd, which
- * keep quotes or comments in a value, count only as long as all agree.
- */
-export function parseOwnDotenv(text: string, dialect?: Dialect): Dotenv {
-  if (dialect !== undefined) return parseDotenv(text, dialect);
-  const readers = ["dotenv", "python", "compose"] as const;
-  for (const parse of [
-    () => parseDotenv(text),
-    () => resultOf(agreed(readers.map((each) => readAs(text, each))), []),
-  ]) {
-    try {
-      return parse();
-    } catch (error) {
-      if (!(error instanceof Disagreement)) throw error;
-    }
-  }
-  return parseDotenv(text, "ordinary");
-}
-
 /** Words the advice to choose a dialect, in the terms of the command line or of a form. */
 type DialectAdvice = (terms: Readonly<Record<"option" | "naming", string>>) => string;
 
@@ -275,8 +268,6 @@ export class DialectError extends TextError {
     this.advice = advice;
   }
 }
-
-class Disagreement extends DialectError {}
 
 function malformed(problem: string): DialectError {
   return new DialectError(`${problem}; correct it`, ({ option }) => `, or choose a ${option}`);
@@ -342,7 +333,7 @@ function takeLine(reading: Reading & { next: number }, line: number): Assignment
 }
 
 function disagreement(disputes: readonly string[]): TextError {
-  return new Disagreement(
+  return new DialectError(
     `the .env dialects disagree on ${firstOf(disputes)}`,
     ({ naming }) => `; name the program that reads the file ${naming}`,
   );

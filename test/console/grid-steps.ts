@@ -21,10 +21,14 @@ export function save(page: Page, count: number): Promise<void> {
   return confirm(page, `Save ${count} change${count === 1 ? "" : "s"}`);
 }
 
-export async function importFile(page: Page, content: string | Buffer): Promise<void> {
+export async function importFile(
+  page: Page,
+  content: string | Buffer,
+  name = ".env",
+): Promise<void> {
   const chooser = page.waitForEvent("filechooser");
   await page.getByText("Import", { exact: true }).first().click();
-  await (await chooser).setFiles({ name: ".env", mimeType: "", buffer: Buffer.from(content) });
+  await (await chooser).setFiles({ name, mimeType: "", buffer: Buffer.from(content) });
 }
 
 export async function promote(page: Page, names: readonly string[], way: string): Promise<void> {

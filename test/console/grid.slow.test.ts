@@ -229,6 +229,13 @@ describeConsole("the grid", (harness) => {
     await shown(page, "it refers to elsewhere/key, which does not exist");
   });
 
+  it("refuses a file whose name states another format", async () => {
+    const page = await harness.open("/secrets/import?folder=env/");
+    await importFile(page, "CITY=K\\u00f6ln", "app.properties");
+    await shown(page, "it is a .properties file");
+    assert.ok(await button(dialogOf(page), "Review").isDisabled());
+  });
+
   it("shows a folder that is too large, or that holds applications, as a list", async () => {
     for (const first of [0, 500, 1000]) {
       const names = Array.from({ length: first < 1000 ? 500 : 1 }, (_, at) => `N${first + at}`);

@@ -1,8 +1,9 @@
 // `holdfast import` and `holdfast export`. The formats and stores are in ../transfer/, and load on
 // first use: --help needs neither the YAML parser nor the AWS SDK.
-import { resolve } from "node:path";
+import { extname, resolve } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { InvalidArgumentError, Option, type Command } from "commander";
+import { formatOfFile, unsupportedFormat } from "../../base/file-format.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
 import { command, wholeNumber, failForMissing } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
@@ -19,6 +20,7 @@ import {
 } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import type { FileFormat, FileOptions } from "../transfer/files.ts";
+import type { Nested } from "../transfer/sections.ts";
 import { transfer, type TransferOptions } from "../transfer/plan.ts";
 import { Contents, currentOf, secretOf, TransferError, type Secret } from "../transfer/secrets.ts";
 import { dialects, type Dialect } from "../../base/dotenv-dialects.ts";
@@ -45,6 +47,7 @@ interface Options extends TransferOptions {
 interface ImportOptions extends Options {
   readonly propose?: true;
   readonly into?: string;
+  readonly nested?: Nested;
   readonly currentOnly?: true;
   readonly policies: boolean;
   readonly kmsKey?: string;
@@ -100,6 +103,12 @@ export const commands = [
     .argument("<source>", "FILE, -, vault:MOUNT/PATH, or aws:PREFIX")
     .addOption(new Option("--into <name>", "store all keys as one JSON secret").conflicts("prefix"))
     .option("--prefix <prefix>", "store one secret for each key or path, under this prefix")
+    .addOption(
+      new Option(
+        "--nested <how>",
+        "store a section of JSON or YAML as one value, or as names joined by __",
+      ).choices(["json", "flatten"]),
+    )
     .option("--plain <key...>", "mark these keys as settings, which scans and masking leave out")
     .option("--current-only", "leave out earlier versions, version IDs, dates and ARNs")
     .option("--no-policies", "leave out the resource policies of AWS")
@@ -158,13 +167,30 @@ function storeOf(location: string): { store: string | undefined; path: string } 
   return { store, path: store === "aws" ? path : path.replace(/^\/+/, "") };
 }
 
-async function fileOptions(file: string, options: Options): Promise<FileOptions> {
-  const { formatOfFile } = await import("../transfer/files.ts");
-  const format = options.format ?? formatOfFile(file);
-  if (format !== undefined) return { ...options, format };
+/** A flag decides, or else the file's name, or else `fallback`. Throws `UsageError`. */
+function fileOptions(file: string, options: Options, fallback?: "env"): FileOptions {
+  const named = formatOfFile(file);
+  const dialect = options.dialect ?? named?.dialect;
+  const format = options.format ?? named?.format ?? (dialect === undefined ? fallback : "env");
+  if (format === "unsupported") {
+    throw new UsageError(
+      `Holdfast cannot write a .${named?.extension} file: export JSON, and convert that`,
+    );
+  }
+  if (format !== undefined) return { ...options, format, dialect };
   throw new UsageError(
     `Cannot tell the format of "${file}": use --format, or name a store as vault:MOUNT/PATH or aws:`,
   );
+}
+
+function sourceOptions(file: string, options: Options, fallback?: "env"): FileOptions {
+  return inFile(file, input, () => {
+    const named = formatOfFile(file);
+    if (options.format === undefined && named?.format === "unsupported") {
+      throw unsupportedFormat(named);
+    }
+    return fileOptions(file, options, fallback);
+  });
 }
 
 /** In a project of version 2, a file stands for an environment unless an option names secrets. */
@@ -182,11 +208,6 @@ async function environmentFor(
   return isChosen ? environmentOf(environment) : undefined;
 }
 
-/** The variables of an environment are in a .env file unless its name says otherwise. */
-async function variablesFormat(file: string, { format }: Options): Promise<FileFormat> {
-  return format ?? (await import("../transfer/files.ts")).formatOfFile(file) ?? "env";
-}
-
 /**
  * A transfer holds its whole source, and V8 would let garbage grow to three times that. At the
  * limit of 200,000 secrets, that is more than 1 GiB.
@@ -200,13 +221,17 @@ async function importSecrets(
   options: ImportOptions,
   self: Command,
 ): Promise<Output> {
+  if (options.nested !== undefined && storeOf(source).store !== undefined) {
+    throw new UsageError("--nested applies only to a file: leave it out");
+  }
   const environment = await environmentFor(source, options, options.into ?? options.prefix);
   if (environment !== undefined) {
     requireConfirmable(source, options);
     const { importEnvironment } = await import("../environment/files.ts");
     const existing = self.getOptionValueSource("existing") === "cli" ? options.existing : "merge";
-    const format = await variablesFormat(source, options);
-    return importEnvironment(source, environment, { ...options, existing, format }, self);
+    // A pipe has no extension, and holds a .env file unless --format says otherwise.
+    const own = sourceOptions(source, options, extname(source) === "" ? "env" : undefined);
+    return importEnvironment(source, environment, { ...options, ...own, existing }, self);
   }
   if (options.propose) {
     throw new UsageError("--propose applies only to the import of a file into an environment");
@@ -245,7 +270,7 @@ function fileEnd(file: string): End {
 }
 
 async function readFile(file: string, options: ImportOptions): Promise<Contents> {
-  const own = await fileOptions(file, options);
+  const own = sourceOptions(file, options);
   if (own.format === "env" && (options.into ?? options.prefix) === undefined) {
     throw new UsageError(
       `Run ${quotedCommand("setup", "APPLICATION")} first, or name a folder, as in -e shop/dev/. Use --into NAME for one JSON secret`,
@@ -254,7 +279,8 @@ async function readFile(file: string, options: ImportOptions): Promise<Contents>
   requireConfirmable(file, options);
   const text = await readText(file, input);
   const { parseFile } = await import("../transfer/files.ts");
-  return inFile(file, input, () => parseFile(text, own));
+  const nested = options.nested ?? (options.into === undefined ? undefined : "json");
+  return inFile(file, input, () => parseFile(text, { ...own, nested }));
 }
 
 function requireConfirmable(file: string, { yes, dryRun }: Options): void {
@@ -311,8 +337,8 @@ async function exportSecrets(
   if (environment !== undefined) {
     const { exportEnvironment } = await import("../environment/files.ts");
     const settings = fileSettingsOf(options, destination === "-" ? undefined : destination);
-    const format = await variablesFormat(destination, options);
-    const chosen = { ...options, format, settings, file: destination };
+    const own = fileOptions(destination, options, "env");
+    const chosen = { ...options, ...own, settings, file: destination };
     return exportEnvironment(fileEnd(destination), environment, chosen, self);
   }
   if (options.at !== undefined) {
@@ -330,7 +356,7 @@ async function exportSecrets(
   if (store === "aws" && path !== "") {
     throw new UsageError('Secrets keep their names at AWS: write "aws:", and select with --prefix');
   }
-  const own = store === undefined ? await fileOptions(destination, options) : undefined;
+  const own = store === undefined ? fileOptions(destination, options) : undefined;
   const settings = fileSettingsOf(
     options,
     own === undefined || destination === "-" ? undefined : destination,

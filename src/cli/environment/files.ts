@@ -1,7 +1,6 @@
 // `holdfast import` and `export` of an environment.
 import type { Command } from "commander";
 import { textOf } from "../../base/bytes.ts";
-import type { Dialect } from "../../base/dotenv-dialects.ts";
 import { jsonFields, jsonObject, plainValue } from "../../base/json-object.ts";
 import { valueAsJson } from "../../base/json-value.ts";
 import { TextError } from "../../base/text.ts";
@@ -40,7 +39,6 @@ import { openForHistory, readWholeAt } from "./past.ts";
 const input: Input = { what: "the source", limitBytes: 1024 * 1024 };
 
 interface ImportOptions extends TransferOptions, FileOptions {
-  readonly dialect?: Dialect | undefined;
   readonly plain?: readonly string[];
   readonly kmsKey?: string;
   readonly force?: true;
@@ -117,7 +115,7 @@ function variablesIn(text: string, options: ImportOptions, self: Command): Map<s
     if (lines !== "") printWarning(`The dialect ignores these lines: ${lines}.`, self);
     return new Map(wanted);
   }
-  const { secrets, entries } = parseFile(text, { format: options.format, into: "all" });
+  const { secrets, entries } = parseFile(text, { ...options, into: "all" });
   for (const { name, detail = "" } of entries) printWarning(`${name}: ${detail}.`, self);
   const value = secrets[0] && currentOf(secrets[0])?.value;
   const fields = typeof value === "string" ? jsonFields(value) : undefined;

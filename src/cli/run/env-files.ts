@@ -2,7 +2,8 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import type { Dialect } from "../../base/dotenv-dialects.ts";
-import { DialectError, parseDotenv, parseOwnDotenv } from "../../base/dotenv.ts";
+import { DialectError, parseDotenv } from "../../base/dotenv.ts";
+import { requireDotenvName } from "../../base/file-format.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { maxFileBytes, TextError } from "../../base/text-file.ts";
 import { withoutOwnCredentials } from "../../client/environment.ts";
@@ -76,8 +77,12 @@ function variablesIn(file: string, text: string, choices: FileChoices): Variable
     each.replaceAll("#", "\ufdd0"),
   );
   const parsed = inFile(file, input, () => {
+    const named = requireDotenvName(file);
     try {
-      return (kind === "foreign" ? parseDotenv : parseOwnDotenv)(guarded, dialect);
+      return parseDotenv(
+        guarded,
+        dialect ?? named ?? (kind === "foreign" ? undefined : "ordinary"),
+      );
     } catch (error) {
       // Several commands read a project's overrides, and only one has --dialect.
       if (kind !== "project" || !(error instanceof DialectError)) throw error;

@@ -19,6 +19,8 @@ const envelopes: readonly (readonly [
   command: string,
   remedy: string,
 ])[] = [
+  [has("apiVersion", "kind", "metadata"), "kubectl get", "add --format kubernetes"],
+  [has("apiVersion", "kind", "items"), "kubectl get", "add --format kubernetes"],
   [
     has("lease_duration", "renewable", "data"),
     "vault kv get",

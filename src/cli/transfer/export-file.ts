@@ -158,7 +158,7 @@ function droppedNames(
   { format, dialect = "dotenv" }: ExportFileOptions,
 ): string | undefined {
   const namesIn = (bytes: Buffer): string[] => {
-    const { secrets, entries } = parseFile(decodeText(bytes), { format, dialect });
+    const { secrets, entries } = parseFile(decodeText(bytes), { format, dialect, nested: "json" });
     return [...secrets, ...entries.filter(({ action }) => action !== "note")].map(
       ({ name }) => name,
     );

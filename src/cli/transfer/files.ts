@@ -1,6 +1,5 @@
 // Files of secrets: .env, JSON, YAML and Kubernetes manifests. A value stays as it is written, so
 // `0123` and `1.10` are not turned into other numbers. Everything here throws `TextError`.
-import { basename } from "node:path";
 import { parseDotenv } from "../../base/dotenv.ts";
 import {
   compactJson,
@@ -9,10 +8,10 @@ import {
   plainValue,
   repeatedKeys,
 } from "../../base/json-object.ts";
-import { parseJson, jsonNotes } from "../../base/json-text.ts";
+import { parseJson } from "../../base/json-text.ts";
 import { printable } from "../../base/terminal.ts";
 import { decodeText, TextError } from "../../base/text-file.ts";
-import { isManifest, readManifests, renderManifests, hasInvalidKey } from "./kubernetes.ts";
+import { readManifests, renderManifests, hasInvalidKey } from "./kubernetes.ts";
 import {
   Contents,
   currentOf,
@@ -29,6 +28,7 @@ import { requirePlainFile, requirePlainValues, wrappingIn } from "../../base/cip
 import { type Note, matchCount } from "../../base/text.ts";
 import { controlsLoading } from "../../features/environments/shared/guarded-names.ts";
 import { requireNoEnvelope } from "./envelopes.ts";
+import { resolveSections, type Nested } from "./sections.ts";
 import { jsonTokens } from "../../base/json-tokens.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -37,6 +37,7 @@ export type FileFormat = "env" | "json" | "yaml" | "kubernetes";
 export interface FileOptions {
   readonly format: FileFormat;
   readonly dialect?: Dialect | undefined;
+  readonly nested?: Nested | undefined;
   /** All keys become one JSON secret of this name. Otherwise each key becomes a secret. */
   readonly into?: string | undefined;
   readonly prefix?: string | undefined;
@@ -46,14 +47,6 @@ export interface FileOptions {
 
 /** Keys, and their values as JSON text. */
 type Fields = ReadonlyMap<string, string>;
-
-/** By the file's name, such as `.env.local`, `prod.env` or `secrets.yml`. */
-export function formatOfFile(file: string): FileFormat | undefined {
-  const name = basename(file).toLowerCase();
-  if (name.endsWith(".json")) return "json";
-  if (/\.ya?ml$/.test(name)) return "yaml";
-  return /(^|\.)env(\.|$)/.test(name) ? "env" : undefined;
-}
 
 export function parseFile(text: string, options: FileOptions): Contents {
   const { format, dialect, into, prefix = "" } = options;
@@ -79,13 +72,13 @@ export function parseFile(text: string, options: FileOptions): Contents {
     requirePlainValues(json, fields?.keys() ?? []);
     return fields;
   });
-  if (format === "kubernetes" || mappings.some(isManifest)) {
+  if (format === "kubernetes") {
     readManifests(mappings, prefix, contents);
     return into === undefined ? contents : renamed(contents, into);
   }
   const fields = onlyMapping(mappings);
   checkWrappings(fields, contents);
-  addFields(fields, options, contents);
+  addFields(resolveSections(fields, options.nested), options, contents);
   return contents;
 }
 
@@ -138,16 +131,19 @@ function checkWrappings(fields: Fields, contents: Contents): void {
 function documentsIn(text: string, format: FileFormat): ReturnType<typeof yamlDocumentsAsJson> {
   if (format !== "json") return yamlDocumentsAsJson(text);
   parseJson(text);
-  // The keys of a Kubernetes Secret are below the top level.
-  const isManifest = /"kind"\s*:\s*"Secret"/.test(text);
-  for (const { key, depth } of repeatedKeys(text)) {
-    if (depth === 1 || isManifest) throw new TextError(`it has the key ${key} twice; remove one`);
+  const [repeated] = repeatedKeys(text);
+  if (repeated !== undefined) {
+    throw new TextError(`it has the key ${repeated.key} twice; remove one`);
   }
-  return { documents: [compactJson(text)], notes: jsonNotes(text) };
+  return { documents: [compactJson(text)], notes: [] };
 }
 
 function onlyMapping([fields, ...others]: readonly (Fields | undefined)[]): Fields {
-  if (others.length > 0) throw new TextError("it has several documents; import one at a time");
+  if (others.length > 0) {
+    throw new TextError(
+      "it has several documents; import one at a time, or add --format kubernetes",
+    );
+  }
   if (fields === undefined) throw new TextError("its top level is not a mapping of keys to values");
   return fields;
 }

@@ -40,11 +40,6 @@ function textAt(fields: Fields, key: string): string {
   return json === "null" ? "" : plainValue(json);
 }
 
-export function isManifest(fields: Fields | undefined): boolean {
-  if (fields?.has("apiVersion") !== true || !fields.has("kind")) return false;
-  return fields.has("metadata") || fields.has("items");
-}
-
 /** A document is an object of any kind, or a list. */
 export function readManifests(
   documents: readonly (Fields | undefined)[],

@@ -3,6 +3,7 @@ import FormField from "@cloudscape-design/components/form-field";
 import RadioGroup from "@cloudscape-design/components/radio-group";
 import { useEffect, useEffectEvent, useState, type ReactNode } from "react";
 import type { Dialect } from "../../base/dotenv-dialects.ts";
+import { requireDotenvName } from "../../base/file-format.ts";
 import { decodeText, maxFileBytes, TextError } from "../../base/text.ts";
 import { importedDotenv } from "../../features/environments/shared/imported.ts";
 import { Dialog } from "../ui/dialog.tsx";
@@ -39,7 +40,13 @@ function explained(error: unknown): Error {
   return new Error(`Cannot import the file: ${reason}.`);
 }
 
+/** Pasted lines have no name. Throws `TextError`. */
+function dialectOf(source: Blob): Dialect | undefined {
+  return source instanceof File ? requireDotenvName(source.name) : undefined;
+}
+
 async function textIn(source: Blob): Promise<string> {
+  dialectOf(source);
   if (source.size > maxFileBytes.dotenv) throw new TextError("it is larger than 1 MiB");
   return decodeText(new Uint8Array(await source.arrayBuffer()));
 }
@@ -52,7 +59,7 @@ export function Import({ sheet, source, targets, onStaged, onDismiss }: Props): 
   const [error, setError] = useState<Error | null>(null);
   const stage = (all: string): void => {
     try {
-      const { wanted, ignoredLines } = importedDotenv(all, dialect || undefined);
+      const { wanted, ignoredLines } = importedDotenv(all, dialect || dialectOf(source));
       if (wanted.size === 0) throw new TextError("it has no variables");
       if (ignoredLines.length > 0) notify(`This dialect ignores line ${ignoredLines.join(", ")}.`);
       sheet.stage(target, wanted);

@@ -4,7 +4,7 @@ type Word = string | number;
 
 export interface CommandTable {
   "setup": [[Word?], "like", "force" | "protect" | "noProtect" | "dryRun" | "yes"];
-  "import": [[Word?], "into" | "prefix" | "plain" | "kmsKey" | "reason" | "environment" | "format" | "dialect" | "existing" | "rate", "currentOnly" | "noPolicies" | "force" | "propose" | "skipInvalid" | "dryRun" | "yes"];
+  "import": [[Word?], "into" | "prefix" | "nested" | "plain" | "kmsKey" | "reason" | "environment" | "format" | "dialect" | "existing" | "rate", "currentOnly" | "noPolicies" | "force" | "propose" | "skipInvalid" | "dryRun" | "yes"];
   "run": [[...Word[]], "environment" | "project" | "from" | "fromPrefix" | "env" | "envFile" | "fromFile" | "set" | "overrides" | "overridesIfExists" | "dialect" | "file" | "pollInterval" | "stopTimeout", "noProject" | "resolveInherited" | "upcase" | "noMask" | "offline" | "watch"];
   "list": [[], "environment" | "at", "showValues"];
   "get": [[Word?], "environment", never];

@@ -46,10 +46,11 @@ function inProcess(space: Workspace, words: readonly string[], stdin: string | B
   return runInProcess(words, { ...baseEnvironment, ...space.environment }, stdin);
 }
 
-function importing(file: string, write: (name: string, bytes: Buffer) => unknown): WayIn {
+function importing(format: string, write: (name: string, bytes: Buffer) => unknown): WayIn {
   return (space, name, bytes) => {
-    space.write(file, Buffer.from(JSON.stringify(write(name, bytes))));
-    return inProcess(space, ["import", join(space.root, file), "-e", `${space.app}/dev/`, "--yes"]);
+    space.write("in", Buffer.from(JSON.stringify(write(name, bytes))));
+    const flags = ["--format", format, "-e", `${space.app}/dev/`, "--yes"];
+    return inProcess(space, ["import", join(space.root, "in"), ...flags]);
   };
 }
 
@@ -85,8 +86,8 @@ const waysIn: Record<string, WayIn> = {
       ],
       bytes,
     ),
-  "a JSON file": importing("in.json", (name, bytes) => ({ [name]: asJson(bytes) })),
-  "a Kubernetes Secret": importing("in.yaml", (name, bytes) => ({
+  "a JSON file": importing("json", (name, bytes) => ({ [name]: asJson(bytes) })),
+  "a Kubernetes Secret": importing("kubernetes", (name, bytes) => ({
     apiVersion: "v1",
     kind: "Secret",
     metadata: { name: "app" },

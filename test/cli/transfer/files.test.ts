@@ -36,7 +36,7 @@ describe("files of secrets", () => {
   it("makes a secret of each key, and names an empty one", () => {
     const text = "a: &a {port: 1e3}\nb: {<<: *a, user: x}\nc: !!binary AP8=\nd:\ne: |\n  x\n";
 
-    assert.deepEqual(parsed(text, { format: "yaml", prefix: "p/" }), {
+    assert.deepEqual(parsed(text, { format: "yaml", prefix: "p/", nested: "json" }), {
       "p/a": '{"port":1e3}',
       "p/b": '{"port":1e3,"user":"x"}',
       "p/c": Buffer.of(0, 255),
@@ -65,6 +65,7 @@ describe("files of secrets", () => {
     format,
     dialect,
     into: "s",
+    nested: "json" as const,
   });
   for (const [text, options] of [
     ['A="1" B="hunter"', into("env", "compose")],
@@ -80,14 +81,14 @@ describe("files of secrets", () => {
     ["a: #hunter", into("yaml")],
     ["a:\n  b: x #hunter", into("yaml")],
     ["a: {1: hunter, '1': x}", into("yaml")],
-    [`${secret}stringdata: {a: hunter}`, into("yaml")],
-    [`${secret}  stringData: {a: hunter}`, into("yaml")],
-    [`${secret}stringData:\n  - a: hunter`, into("yaml")],
-    [`${secret}stringData: hunter`, into("yaml")],
-    [`${secret}  labels: {a: hunter}\ndata: {a: YQ==}`, into("yaml")],
+    [`${secret}stringdata: {a: hunter}`, into("kubernetes")],
+    [`${secret}  stringData: {a: hunter}`, into("kubernetes")],
+    [`${secret}stringData:\n  - a: hunter`, into("kubernetes")],
+    [`${secret}stringData: hunter`, into("kubernetes")],
+    [`${secret}  labels: {a: hunter}\ndata: {a: YQ==}`, into("kubernetes")],
     [
       '{"apiVersion":"v1","kind":"Secret","metadata":{"name":"s"},"stringData":{"a":"hunter","a":"x"}}',
-      into("json"),
+      into("kubernetes"),
     ],
   ] as const) {
     it(`stores or names all of ${JSON.stringify(text)}, and never quotes it`, () => {
@@ -174,7 +175,7 @@ items:
   - {apiVersion: v1, kind: ConfigMap, metadata: {name: map}}
 `;
 
-    assert.deepEqual(parsed(text, { format: "yaml" }), {
+    assert.deepEqual(parsed(text, { format: "kubernetes" }), {
       "prod/db": '{"user":"a","password":"b","key":{"$base64":"AP8="}}',
       "note prod/db": "stringData replaces password of data",
       tls: '{"v":"1.10"}',
@@ -184,7 +185,7 @@ items:
       map: ["skip"],
     });
     assert.deepEqual(
-      parseFile(text, { format: "yaml" }).secrets.map(({ tags }) => tags),
+      parseFile(text, { format: "kubernetes" }).secrets.map(({ tags }) => tags),
       [undefined, { "kubernetes.io/type": "kubernetes.io/tls" }],
     );
   });

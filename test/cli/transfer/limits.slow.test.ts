@@ -52,7 +52,8 @@ describe("a file at its limit", () => {
       });
       await using folder = await temporaryFolder();
       writeFileSync(join(folder.path, file), content());
-      const words = file.endsWith(".apply") ? ["apply", file] : ["import", file, "--prefix", "p/"];
+      const importing = ["import", file, "--prefix", "p/", "--nested", "json"];
+      const words = file.endsWith(".apply") ? ["apply", file] : importing;
       const settings = { ...node.environment, HOLDFAST_TOKEN: "hft_wrong" };
 
       await using run = new Background(
