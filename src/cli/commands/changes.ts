@@ -142,8 +142,7 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
 async function findFolderLists(): Promise<readonly (readonly string[])[]> {
   try {
     const { project } = (await (await import("../run/project.ts")).findFolderProject()) ?? {};
-    const lists = project?.version === 2 ? Object.values(project.environments) : [];
-    return lists.filter(({ length }) => length > 1);
+    return [...(project?.listed.values() ?? [])].filter(({ length }) => length > 1);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     return [];
@@ -152,10 +151,9 @@ async function findFolderLists(): Promise<readonly (readonly string[])[]> {
 
 async function namesEnvironment(texts: readonly string[]): Promise<boolean> {
   if (texts.every((text) => /[/:*]/.test(text))) return false;
-  const found = await (await import("../run/project.ts")).findFolderProject();
-  const project = found?.project;
-  if (project?.version === 3) return true;
-  return texts.some((text) => Object.hasOwn(project?.environments ?? {}, text));
+  const { findFolderProject, foldersNamed } = await import("../run/project.ts");
+  const found = await findFolderProject();
+  return found !== undefined && texts.some((text) => foldersNamed(found.project, text));
 }
 
 export const historyCommands = [

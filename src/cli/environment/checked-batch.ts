@@ -40,7 +40,7 @@ export async function listsAround({ definition, folders, home }: Session): Promi
   });
   const lists = [
     definition ? [] : folders.map(({ prefix }) => prefix),
-    ...(found?.project.version === 2 ? Object.values(found.project.environments) : []),
+    ...(found?.project.listed.values() ?? []),
   ].filter((list) => list.some((folder) => home.startsWith(folder) || folder.startsWith(home)));
   return [...new Map(lists.map((list) => [list.join(), [...list]])).values()].slice(0, maxLists);
 }

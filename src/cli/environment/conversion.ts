@@ -11,7 +11,7 @@ import { planLines } from "../changes/plan.ts";
 import { type Change } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";
 import { resolveIn } from "../run/listed-variables.ts";
-import type { FolderProject } from "../run/project-file.ts";
+import type { Project } from "../run/project-file.ts";
 import { planFirstDefinitions } from "../../features/environments/shared/plan-definition.ts";
 import {
   fetchDefinitions,
@@ -61,16 +61,16 @@ interface Conversion extends Batch {
 /** A definition with includes stays as it is. Returns a message if there can be no conversion. */
 export async function planConversion(
   application: Application,
-  project: FolderProject,
+  project: Project,
 ): Promise<Conversion | string> {
   const { client, prefix, defined } = application;
   const wanted = new Map<string, Definition>();
-  for (const [name, folders] of Object.entries(project.environments)) {
+  for (const [name, folders] of project.listed) {
     const home = `${prefix}${name}/`;
     if (folders.at(-1) !== home) {
       return `The last folder of ${name} would have to be ${home}. Give each application a project file of its own.`;
     }
-    const include = folders.filter((each, at) => folders.lastIndexOf(each) === at).slice(0, -1);
+    const include = folders.slice(0, -1);
     const stored = defined.get(home);
     if (stored && (stored.include.length > 0 || include.length === 0)) continue;
     wanted.set(home, {
@@ -83,7 +83,7 @@ export async function planConversion(
   if (typeof batch === "string") return batch;
   const all = new Map([...(await fetchDefinitions(client, {})), ...wanted]);
   const [changedValues, warnings] = [[] as ChangedValue[], new Set<string>()];
-  for (const [name, folders] of Object.entries(project.environments)) {
+  for (const [name, folders] of project.listed) {
     const before = await Session.open(client, { name, folders });
     const changed = await changedBy(before, all, (warning) => warnings.add(oneLine(warning)));
     if (typeof changed === "string") return `The values of ${name} cannot be compared. ${changed}`;

@@ -1,9 +1,8 @@
 // Finds the definitions of environments: `env list`, `env show`, and what other commands need.
 import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
-import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Definition } from "../../contract/environment-definition.ts";
-import { unlessDenied, UsageError } from "../core/errors.ts";
+import { unlessDenied } from "../core/errors.ts";
 import {
   fetchDefinitions,
   fetchEnvironments,
@@ -20,10 +19,7 @@ export async function definable(
   definition: "required" | "optional",
 ): Promise<Environment> {
   const environment = await environmentOf(name);
-  if (environment.definition !== undefined) return { ...environment, definition, isUnread: true };
-  throw new UsageError(
-    `The project file has version 2, which ignores definitions: convert it with ${quotedCommand("setup", "APPLICATION")}, or name a folder, such as ${environment.folders.at(-1)}`,
-  );
+  return { ...environment, folders: environment.folders.slice(-1), definition, isUnread: true };
 }
 
 export function viewOf(folder: string, definition: Definition): Record<string, unknown> {
@@ -37,7 +33,7 @@ export async function list(
   self: Command,
 ): Promise<Output> {
   const project = typed === undefined ? (await findFolderProject())?.project : undefined;
-  const prefix = project?.version === 3 ? project.application : typed;
+  const prefix = project?.application ?? typed;
   const found = await fetchEnvironments(client, { prefix });
   if (found.size === 0 && typed !== undefined) {
     await (await import("../guesses/names.ts")).warnIfMistyped(client, typed, self);

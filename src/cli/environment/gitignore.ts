@@ -13,8 +13,7 @@ import { findProject } from "../run/project.ts";
 /** The project file must be in the current folder. */
 export async function offerToIgnoreOverrides(self: Command): Promise<void> {
   const { project } = (await findProject().catch(() => undefined)) ?? {};
-  if (project?.version !== 2 && project?.version !== 3) return;
-  if (project.overrides === undefined) return;
+  if (project?.overrides === undefined) return;
   const path = posix.normalize(project.overrides);
   if (spawnSync("git", ["ls-files", "--error-unmatch", "--", path]).status === 0) {
     const remedy = `git rm --cached ${shellWord(path)}`;

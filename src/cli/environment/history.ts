@@ -39,17 +39,17 @@ export interface Found {
 
 /** Stops once it has `count` changes. */
 export async function findChanges(
-  { client, environment }: Session,
+  session: Session,
   filter: GetEnvironmentHistoryRequest,
   count = Infinity,
 ): Promise<Found> {
   const changes: EnvironmentChange[] = [];
   const gaps = new Set<string>();
   let [end, hasMore] = [0, false];
-  const request = { ...targetOf(environment), ...filter };
+  const request = { ...targetOf(session), ...filter };
   for await (const page of pagesOf((nextToken) => {
     const maxResults = Math.min(100, count - changes.length);
-    return client.getEnvironmentHistory({ ...request, maxResults, nextToken });
+    return session.client.getEnvironmentHistory({ ...request, maxResults, nextToken });
   })) {
     changes.push(...page.changes);
     for (const gap of page.gaps) gaps.add(gap);

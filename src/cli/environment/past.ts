@@ -25,10 +25,11 @@ interface PastOptions {
 }
 
 export function targetOf({
-  folders,
+  home,
   definition,
-}: Environment): Pick<GetPastEnvironmentRequest, "name" | "folders"> {
-  return definition === undefined ? { folders } : { name: folders[0] };
+  environment: { folders },
+}: Session): Pick<GetPastEnvironmentRequest, "name" | "folders"> {
+  return definition === undefined && folders.length > 1 ? { folders } : { name: home };
 }
 
 /** An environment still has a past after its definition was deleted. */
@@ -38,16 +39,16 @@ export async function openForHistory(
   self: Command,
 ): Promise<Session> {
   const environment = typeof requested === "object" ? requested : await environmentOf(requested);
-  const optional = environment.definition && ({ definition: "optional" } as const);
-  return openEnvironment({ ...environment, ...optional, isUnread: true }, purpose, self);
+  return openEnvironment({ ...environment, definition: "optional", isUnread: true }, purpose, self);
 }
 
 async function readPast(
-  { client, environment, fallback }: Session,
+  session: Session,
   view: "settings" | "values",
   at?: number,
 ): Promise<GetPastEnvironmentResponse> {
-  const past = await client.getPastEnvironment({ ...targetOf(environment), at, view });
+  const { client, fallback } = session;
+  const past = await client.getPastEnvironment({ ...targetOf(session), at, view });
   return fallback === undefined ? past : { ...past, gaps: [fallback, ...past.gaps] };
 }
 

@@ -24,7 +24,7 @@ import { warnOfOverrides } from "./save.ts";
 import { Session, type EnvironmentOptions } from "./session.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { checkAll } from "../../contract/permissions.ts";
-import type { ApplicationProject, FolderProject } from "../run/project-file.ts";
+import type { Project } from "../run/project-file.ts";
 import { allPages } from "../core/connection.ts";
 import { moveAdvice } from "../guesses/move-advice.ts";
 import { folderOf } from "../../contract/references.ts";
@@ -175,11 +175,9 @@ async function describeOpenings(
   return sentences;
 }
 
-type Project = ApplicationProject | FolderProject;
-
 async function requireProject(): Promise<Project> {
   const project = (await findFolderProject())?.project;
-  if (project?.version === 2 || project?.version === 3) return project;
+  if (project !== undefined) return project;
   throw new UsageError(
     `--all needs the application's holdfast.yaml: run ${quotedCommand("setup", "APPLICATION")}, or name a folder, as in -e shop/dev/`,
   );
@@ -187,8 +185,8 @@ async function requireProject(): Promise<Project> {
 
 /** The batch goes to the region of this environment. */
 function chooseFirst(project: Project): Promise<Environment> {
-  const other = project.version === 3 ? project.application : Object.keys(project.environments)[0];
-  return environmentOf(project.default ?? other);
+  const [first] = project.listed.keys();
+  return environmentOf(project.default ?? project.application ?? first);
 }
 
 /** Opens each environment of the project, and each of its own folders that they include. */
@@ -198,8 +196,11 @@ async function openApplication(
   self: Command,
 ): Promise<Session[]> {
   const environments = new Map<string | undefined, Environment>();
-  if (project.version === 3) {
-    const { application } = project;
+  const { application, listed } = project;
+  for (const [name, folders] of listed) {
+    environments.set(folders.at(-1), { name, folders, definition: "optional" });
+  }
+  if (application !== undefined) {
     const check = { action: "secretsmanager:DescribeSecret", resource: `${application}ANY/ANY` };
     if (!(await checkAll(client, [check])).every(Boolean)) {
       const warning = `You may not see all of ${application}, and only the environments that you see are renamed.`;
@@ -210,10 +211,6 @@ async function openApplication(
     for (const name of [...defined.keys(), ...included]) {
       if (!name.startsWith(application)) continue;
       environments.set(name, { name, folders: [name], definition: "optional" });
-    }
-  } else {
-    for (const [name, folders] of Object.entries(project.environments)) {
-      environments.set(folders.at(-1), { name, folders });
     }
   }
   const sessions: Session[] = [];

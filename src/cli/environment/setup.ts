@@ -20,12 +20,7 @@ import { loginAddress } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import type { PlanOptions } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
-import {
-  applicationProjectText,
-  folderProjectText,
-  type ApplicationProject,
-  type FolderProject,
-} from "../run/project-file.ts";
+import { applicationProjectText, folderProjectText, type Project } from "../run/project-file.ts";
 import { projectFileName } from "../core/found-file.ts";
 import { findProject } from "../run/project.ts";
 import { planConversion, planDefinitions, type Application } from "./conversion.ts";
@@ -117,18 +112,18 @@ async function chooseProjectSetup({
 }: Setup): Promise<(task: Setup) => Promise<SetupOutput>> {
   if (force || !lstatSync(projectFileName, { throwIfNoEntry: false })) return fresh;
   const { project } = (await findProject().catch(() => undefined)) ?? {};
-  if (project?.version === 3 && project.application === prefix) {
+  if (project?.application === prefix) {
     return (task) => completed(task, project);
   }
-  if (project?.version === 2 && foldersOf(project).some((each) => each.startsWith(prefix))) {
+  if (project !== undefined && foldersOf(project).some((each) => each.startsWith(prefix))) {
     return (task) => converted(task, project);
   }
   const message = `Cannot write "${resolve(projectFileName)}": it exists`;
   throw new CommandFailure("file_exists", message, "Edit it, or use --force.");
 }
 
-function foldersOf({ environments }: FolderProject): readonly string[] {
-  return Object.values(environments).flat();
+function foldersOf({ listed }: Project): readonly string[] {
+  return [...listed.values()].flat();
 }
 
 async function environmentsIn({ client, prefix, defined }: Application): Promise<string[]> {
@@ -242,7 +237,7 @@ async function fresh(task: Setup): Promise<SetupOutput> {
       : `Commands use ${used} unless -e names another.`,
     ...(found.length > 0 ? [] : [next]),
   ];
-  const project = { version: isDefined ? 3 : 2, default: development } as const;
+  const project = { application: isDefined ? prefix : undefined, default: development };
   return result(project, names, lines, effectJson(defined.effect));
 }
 
@@ -251,7 +246,7 @@ function soleOf(names: readonly string[]): string | undefined {
 }
 
 /** The file stays as it is, but this region may lack definitions. */
-async function completed(task: Setup, project: ApplicationProject): Promise<SetupOutput> {
+async function completed(task: Setup, project: Project): Promise<SetupOutput> {
   const { names, notes, effect } = await defineMissing(task);
   const lines = [alreadySetUp(names), ...notes];
   if (project.server === undefined && task.server !== undefined) {
@@ -264,9 +259,9 @@ function alreadySetUp(names: readonly string[]): string {
   return `${projectFileName} is already set up, with ${names.join(", ") || "no environment"}.`;
 }
 
-async function converted(task: Setup, project: FolderProject): Promise<SetupOutput> {
+async function converted(task: Setup, project: Project): Promise<SetupOutput> {
   const { client, prefix, server, yes, dryRun } = task;
-  const names = Object.keys(project.environments);
+  const names = [...project.listed.keys()];
   // A script that repeats the command must neither wait at a prompt nor read any value.
   if ((yes ?? dryRun) === undefined && !process.stdin.isTTY) {
     const advice = `To see what version 3 would change, run ${quotedCommand("setup", prefix, { dryRun: true })}. With --yes, it converts the file.`;
@@ -290,16 +285,15 @@ async function converted(task: Setup, project: FolderProject): Promise<SetupOutp
   const next = {
     ...project,
     application: prefix,
-    default: project.default ?? soleOf(names),
     server,
   };
   write(task, () => applicationProjectText(next));
   const done = `Converted ${projectFileName} to version 3, with ${names.join(", ")}. Commit it.`;
-  return result({ ...next, version: 3 }, names, [done], changed);
+  return result(next, names, [done], changed);
 }
 
-function kept({ prefix, found }: Setup, project: FolderProject, note: string): SetupOutput {
-  const names = Object.keys(project.environments);
+function kept({ prefix, found }: Setup, project: Project, note: string): SetupOutput {
+  const names = [...project.listed.keys()];
   const lacking = found
     .map((name) => `${prefix}${name}/`)
     .filter((each) => !foldersOf(project).includes(each));
@@ -321,15 +315,15 @@ function write({ dryRun }: Setup, content: () => string): void {
 }
 
 function result(
-  project: Pick<FolderProject | ApplicationProject, "version" | "default">,
+  project: Pick<Project, "default" | "application">,
   names: readonly string[],
   lines: readonly string[],
   more?: object,
 ): SetupOutput {
   const json = { File: resolve(projectFileName), Default: project.default, Environments: names };
   return {
-    json: { ...json, Version: project.version, ...more },
+    json: { ...json, Version: project.application === undefined ? 2 : 3, ...more },
     text: lines.join("\n"),
-    definedNames: project.version === 3 ? names : [],
+    definedNames: project.application === undefined ? [] : names,
   };
 }

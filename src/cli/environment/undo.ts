@@ -107,7 +107,7 @@ export async function restoreEnvironment(
   using session = await openForHistory(options.environment, "write", self);
   const { client, home, environment } = session;
   const { at, deleteNew } = options;
-  const request = { ...targetOf(environment), at, view: "restore", deleteNew };
+  const request = { ...targetOf(session), at, view: "restore", deleteNew };
   const past = await client.getPastEnvironment(request);
   if (past.ownSecrets.length + past.gaps.length === 0) {
     const hint = `Run ${quotedCommand("env list")} to see the environments.`;

@@ -144,11 +144,10 @@ async function closestName(
 /** The own folder of each of the project's environments, by name. Empty if they are not known. */
 export async function projectEnvironments(client: HoldfastClient): Promise<Map<string, string>> {
   const { project } = (await findFolderProject().catch(() => undefined)) ?? {};
-  if (project?.version !== 3) {
-    const entries = project?.version === 2 ? Object.entries(project.environments) : [];
-    return new Map(entries.map(([name, folders]) => [name, folders.at(-1) ?? ""]));
+  const { application: prefix, listed = [] } = project ?? {};
+  if (prefix === undefined) {
+    return new Map(Array.from(listed, ([name, folders]) => [name, folders.at(-1) ?? ""]));
   }
-  const { application: prefix } = project;
   const defined = await fetchDefinitions(client, { prefix }).catch((error: unknown) => {
     if (!isCallError(error)) throw error;
   });
@@ -239,7 +238,7 @@ export async function nearMatches(command: Command): Promise<string> {
  */
 export async function unknownEnvironment(command: Command, error: HoldfastError): Promise<string> {
   const { project } = (await findFolderProject().catch(() => undefined)) ?? {};
-  if (project?.version !== 3 || command.name() === "create") return "";
+  if (project?.application === undefined || command.name() === "create") return "";
   const typed = parametersOf(command)
     .flatMap(({ kind, values }) => (isEnvironmentKind(kind) ? values : []))
     .find((name) => error.message.includes(`${project.application}${name}/`));

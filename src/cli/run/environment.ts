@@ -22,12 +22,7 @@ import { maxEnvironmentBytes } from "../../features/environments/shared/variable
 import type { Resolver } from "../../client/resolver.ts";
 import type { KeyValue } from "../core/command.ts";
 import { overrideVariable, referenceTo } from "../../features/environments/shared/binding.ts";
-import {
-  coveringRisk,
-  environmentVariables,
-  keyVariables,
-  type ListingDeps,
-} from "./listed-variables.ts";
+import { environmentVariables, keyVariables, type ListingDeps } from "./listed-variables.ts";
 import type { Listing } from "./listing.ts";
 import type { Environment } from "./project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -52,8 +47,8 @@ export interface Sources {
   readonly prefixes: readonly string[];
   readonly explicit: readonly KeyValue[];
   readonly upcase: boolean;
-  /** What a file of version 1 adds to `prefixes` and `explicit`. A later entry wins. */
-  readonly project: Readonly<Record<"prefixes" | "names", readonly string[]>> | undefined;
+  /** Whether an untrusted project file has added to `from`, `prefixes` and `explicit`. */
+  readonly isFromProject: boolean;
   /** These win over all of the above, and a later one over an earlier one. */
   readonly overrides: readonly EnvFile[];
   /** Literal text, which wins over `overrides`. */
@@ -86,8 +81,7 @@ export async function buildEnvironment(
   const anchored = (variable: Variable): Variable =>
     home === undefined ? variable : { ...variable, template: inFolder(variable.template, home) };
   const named = [...variablesIn(sources.files), ...sources.explicit.map(explicit)].map(anchored);
-  const layers = await importedVariables(sources, reader);
-  const imported = withoutCovered(layers, sources);
+  const imported = await importedVariables(sources, reader);
   const flagged = new Set([...named, ...imported].map(({ name }) => name));
   const overrides = new Map(
     [
@@ -117,7 +111,7 @@ export async function buildEnvironment(
     if (own === undefined) chosen.set(name, harmless(name, referenceTo(variable), sources));
     else overrideVariable(variable, overrides.get(name)?.template ?? [], resolver);
   }
-  applyOverrides(chosen, overrides, layers, resolver);
+  applyOverrides(chosen, overrides, resolver);
   for (const variable of inheritedVariables(sources, chosen)) chosen.set(variable.name, variable);
   await requireSecrets(
     named
@@ -146,26 +140,13 @@ function harmless(name: string, reference: Reference, { environment }: Sources):
 function applyOverrides(
   chosen: Map<string, Variable>,
   overrides: ReadonlyMap<string, Variable>,
-  layers: readonly Variable[],
   resolver: Resolver,
 ): void {
-  // Values may also refer to the secret of a shared folder that a later one covers.
-  for (const { name, template } of [...layers, ...chosen.values()]) {
+  for (const { name, template } of chosen.values()) {
     const override = overrides.get(name);
     if (override !== undefined) resolver.override(template, override.template);
   }
   for (const [name, variable] of overrides) chosen.set(name, variable);
-}
-
-/** A project can put an application's folder over a shared one, and single variables over both. */
-function withoutCovered(variables: readonly Variable[], { project }: Sources): readonly Variable[] {
-  const { prefixes = [], names = [] } = project ?? {};
-  const layerOf = ({ prefix = "" }: Variable): number => prefixes.indexOf(prefix);
-  const top = new Map(names.map((name) => [name, Infinity]));
-  for (const each of variables) {
-    top.set(each.name, Math.max(layerOf(each), top.get(each.name) ?? 0));
-  }
-  return variables.filter((each) => layerOf(each) < 0 || layerOf(each) === top.get(each.name));
 }
 
 function variablesIn(files: readonly EnvFile[]): Variable[] {
@@ -174,12 +155,11 @@ function variablesIn(files: readonly EnvFile[]): Variable[] {
   );
 }
 
-function requireHarmless({ name, origin }: Variable, { project }: Sources): void {
-  const hasProject = project !== undefined;
-  if (!(hasProject ? isReservedInProject(name) : controlsLoading(name))) return;
+function requireHarmless({ name, origin }: Variable, { isFromProject }: Sources): void {
+  if (!(isFromProject ? isReservedInProject(name) : controlsLoading(name))) return;
   throw new ResolveError(
     `${origin} would set ${name}, which controls ${describeWhatItControls(name)}. ` +
-      `To allow that, ${hasProject ? "name the --environment and " : ""}add --env '${name}=${origin}'`,
+      `To allow that, ${isFromProject ? "name the --environment and " : ""}add --env '${name}=${origin}'`,
   );
 }
 
@@ -232,7 +212,7 @@ function choose(chosen: Map<string, Variable>, variable: Variable): void {
     const remedy =
       prefix !== "" && prefix === other.prefix
         ? `In an environment, a key gets its secret's name in front: use -e ${prefix} or ${quotedCommand("setup")}`
-        : "Take only the keys that you need, each under its own name with --env";
+        : `Take only the keys that you need, each under its own name with --env, or let one environment include the other: see ${quotedCommand("setup")}`;
     throw new ResolveError(`Both ${other.origin} and ${origin} would set ${name}. ${remedy}`);
   }
   chosen.set(name, variable);
@@ -300,16 +280,11 @@ function referenceIn(text: string, place: string): Reference {
 }
 
 async function importedVariables(
-  { from, prefixes, upcase, project }: Sources,
+  { from, prefixes, upcase }: Sources,
   reader: ListingDeps,
 ): Promise<readonly Variable[]> {
   const named = from.map((text) => referenceIn(text, "--from"));
-  const covering = project?.prefixes.slice(1) ?? [];
-  const listed = prefixes.map((prefix) => ({
-    prefix,
-    risk: covering.includes(prefix) ? coveringRisk : "",
-  }));
-  return (await keyVariables(named, listed, reader)).map(({ name, reference, prefix }) => ({
+  return (await keyVariables(named, prefixes, reader)).map(({ name, reference, prefix }) => ({
     name: upcase ? name.toUpperCase() : name,
     template: [reference],
     origin: nameOf(reference),

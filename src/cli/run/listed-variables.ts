@@ -28,7 +28,7 @@ export interface ListingDeps {
   readonly warn: (warning: string) => void;
 }
 
-export const coveringRisk =
+const coveringRisk =
   " The program may get an earlier folder's value in place of one that you cannot see.";
 
 export const setupAdvice = `To have environments inherit instead, convert the project with ${quotedCommand("setup", "APPLICATION")}.`;
@@ -125,13 +125,13 @@ export interface KeyVariable {
 /** By the rule of --from and --from-prefix. */
 export async function keyVariables(
   named: readonly Reference[],
-  prefixes: readonly { readonly prefix: string; readonly risk: string }[],
+  prefixes: readonly string[],
   reader: ListingDeps,
 ): Promise<readonly KeyVariable[]> {
   const { resolver, warn } = reader;
   const secrets = named.map((reference) => ({ reference, prefix: "" }));
-  for (const { prefix, risk } of prefixes) {
-    const names = (await secretsWithPrefix(prefix, reader, risk)).map(({ name }) => name);
+  for (const prefix of prefixes) {
+    const names = (await secretsWithPrefix(prefix, reader)).map(({ name }) => name);
     if (names.length === 0) {
       throw new ResolveError(`No secret with a value has the prefix "${prefix}"`);
     }
@@ -171,11 +171,7 @@ function surpriseIn(prefix: string, secret: FolderSecret, key?: string): string 
   return `${name} is split into its keys, so ${word} is not set. To keep it whole, use -e ${prefix} or ${quotedCommand("setup")}.`;
 }
 
-async function secretsWithPrefix(
-  prefix: string,
-  reader: ListingDeps,
-  risk: string,
-): Promise<FolderSecret[]> {
+async function secretsWithPrefix(prefix: string, reader: ListingDeps): Promise<FolderSecret[]> {
   const { listing } = reader;
   const isFirst = listing.known(prefix).length === 0;
   const secrets = await listing.list(prefix);
@@ -184,7 +180,7 @@ async function secretsWithPrefix(
   const warning = isInDoubt
     ? warningOf(await partialListNotice(listing.client, prefix))
     : undefined;
-  return stillListed({ prefix, secrets }, reader, { warning, risk });
+  return stillListed({ prefix, secrets }, reader, { warning, risk: "" });
 }
 
 /** Reading a leased secret creates a database user, and limits how long the program can run. */

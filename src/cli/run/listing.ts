@@ -23,7 +23,7 @@ import type {
 } from "../../generated/public-contract.ts";
 import { isCallError } from "../core/errors.ts";
 import { partialListNotice, partialNotice, type PartialNotice } from "../core/partial-list.ts";
-import type { Environment } from "./project.ts";
+import { requireListedFolders, type Environment } from "./project.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
 import { warnOfDefault } from "./token-mismatch.ts";
 
@@ -81,6 +81,7 @@ export class Listing implements SecretSource {
       });
     }
     const folders = foldersIn(response);
+    requireListedFolders(environment, folders);
     this.#wasDefined = folders.at(-1)?.definition !== undefined;
     const replaced = this.isStamped ? folders.flatMap(({ prefix }) => this.known(prefix)) : [];
     for (const { name } of replaced) this.#secrets.delete(name);
@@ -95,7 +96,7 @@ export class Listing implements SecretSource {
   }: Environment): Promise<GetEnvironmentResponse | undefined> {
     // A running program must not lose its inherited variables to a region without the definition.
     const isRequired = definition === "required" || this.#wasDefined;
-    const name = definition && folders[0];
+    const name = definition && folders.at(-1);
     const view = needs ? "sources" : "secrets";
     try {
       return await this.#load({

@@ -95,7 +95,7 @@ export class OfflineCopy {
     const profile = profiles().find(
       (each) => ownerOf({ token: each.token }) === ownerOf({ token }),
     );
-    this.#folder = environment?.folders[0] ?? "";
+    this.#folder = environment?.folders.at(-1) ?? "";
     this.#warn = warn;
     this.#owner = ownerOf(profile ?? { token });
     this.#hasProfile = profile !== undefined;

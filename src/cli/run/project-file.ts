@@ -14,42 +14,46 @@ import { isEnvironmentName, nameRule, serverIn, serverRule } from "../core/found
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { UnknownFormatError } from "../../base/text.ts";
 
-export interface FolderProject {
-  readonly version: 2;
+/** What a project file of any version says. Every folder has its final slash. */
+export interface Project {
   readonly default?: string | undefined;
-  /** A path below the project's folder. */
+  /** The file of personal overrides, as a path below the project's folder. */
   readonly overrides?: string | undefined;
   /** `run` lets an environment set these variables although they are guarded. */
-  readonly allow?: readonly string[] | undefined;
-  /** Each folder has its final slash. */
-  readonly environments: Readonly<Record<string, readonly string[]>>;
-}
-
-/** Its environments are those that the server has defined in the application's folder. */
-export interface ApplicationProject extends Pick<FolderProject, "default" | "overrides" | "allow"> {
-  readonly version: 3;
-  /** With its final slash. */
-  readonly application: string;
+  readonly allow: readonly string[];
   /** The console's address. */
   readonly server?: string | undefined;
+  /** The name `dev` means the folder `dev/` in this one. Older files list their names instead. */
+  readonly application?: string | undefined;
+  /** The folders of each environment that the file lists. The last is the environment's own. */
+  readonly listed: ReadonlyMap<string, readonly string[]>;
+  /** The names that stand for flags of `run`, and for no environment. */
+  readonly sources: ReadonlyMap<string, NamedSources>;
 }
 
-export interface ProjectEnvironment {
+/** As --from, --from-prefix, --env and --upcase. */
+export interface NamedSources {
   readonly from?: string[];
   readonly fromPrefix?: string[];
   readonly env?: Record<string, string>;
   readonly upcase?: boolean | undefined;
 }
 
-interface OlderProject {
+interface Version1 {
   readonly version?: 1;
   readonly default?: string;
-  readonly environments: Readonly<Record<string, ProjectEnvironment>>;
+  readonly environments: Readonly<Record<string, NamedSources>>;
 }
 
-/** The versions that list their environments. */
-export type ListingProject = OlderProject | FolderProject;
-export type Project = ListingProject | ApplicationProject;
+interface Version2 extends Partial<Pick<Project, "default" | "overrides" | "allow">> {
+  readonly version: 2;
+  readonly environments: Readonly<Record<string, readonly string[]>>;
+}
+
+interface Version3 extends Partial<Pick<Project, "default" | "overrides" | "allow" | "server">> {
+  readonly version: 3;
+  readonly application: string;
+}
 
 const maxEntries = 100;
 const tooMany = `must have at most ${maxEntries} entries`;
@@ -128,7 +132,7 @@ function variableName(value: unknown, path: Path): string {
   );
 }
 
-const environmentFields = onlyKeys<ProjectEnvironment>({
+const environmentFields = onlyKeys<NamedSources>({
   from: listOf(textThat((text) => isReference(text) && !text.includes("{{"), aReference)),
   fromPrefix: listOf(textThat((text) => /^(?!!)[\w/+=.@!-]{1,512}$/.test(text), aPrefix)),
   env: mappingOf(variableName, textThat(isReference, aReference)),
@@ -136,7 +140,7 @@ const environmentFields = onlyKeys<ProjectEnvironment>({
     typeof value === "boolean" ? value : reject(path, "must be true or false"),
 });
 
-function environment(value: unknown, path: Path): ProjectEnvironment {
+function environment(value: unknown, path: Path): NamedSources {
   const fields = environmentFields(value, path);
   const { from = [], fromPrefix = [], env = {} } = fields;
   if (from.length + fromPrefix.length + Object.keys(env).length > 0) return fields;
@@ -149,7 +153,8 @@ function oneFolder(value: unknown, path: Path): string {
 
 function folders(value: unknown, path: Path): string[] {
   const list = listOf(oneFolder)(value, path);
-  return list.length > 0 ? list : reject(path, aFolder);
+  if (list.length === 0) reject(path, aFolder);
+  return list.filter((folder, at) => list.lastIndexOf(folder) === at);
 }
 
 const environmentName = textThat(isEnvironmentName, nameRule);
@@ -162,7 +167,7 @@ const allowedNames = listOf(
   textThat((text) => /^[\w.-]{1,256}$/.test(text), "must be the name of a variable"),
 );
 
-const olderProject = onlyKeys<OlderProject>(
+const version1 = onlyKeys<Version1>(
   {
     version: (value, path) => (value === 1 || value === "1" ? 1 : reject(path, aVersion)),
     default: environmentName,
@@ -171,7 +176,7 @@ const olderProject = onlyKeys<OlderProject>(
   "environments",
 );
 
-const folderProject = onlyKeys<FolderProject>(
+const version2 = onlyKeys<Version2>(
   {
     version: () => 2,
     default: environmentName,
@@ -182,7 +187,7 @@ const folderProject = onlyKeys<FolderProject>(
   "environments",
 );
 
-const applicationProject = onlyKeys<ApplicationProject>(
+const version3 = onlyKeys<Version3>(
   {
     version: () => 3,
     application: oneFolder,
@@ -201,15 +206,32 @@ function checkedProject(content: unknown, text: string): Project {
   if (isObject(content) && Number(content["version"]) > 3) {
     throw new UnknownFormatError(describeFault(text, new FieldError(["version"], aVersion)));
   }
+  const empty = { allow: [], listed: new Map(), sources: new Map() };
   if (has(3)) {
-    const project = applicationProject(content, []);
-    return project.server === serverIn(text) ? project : reject(["server"], serverRule);
+    const { version: _version, ...fields } = version3(content, []);
+    if (fields.server !== serverIn(text)) reject(["server"], serverRule);
+    return { ...empty, ...fields };
   }
-  const project = (has(2) ? folderProject : olderProject)(content, []);
-  const names = Object.keys(project.environments);
+  if (has(2)) {
+    const file = version2(content, []);
+    const { overrides, allow = [], environments } = file;
+    const listed = new Map(Object.entries(environments));
+    return { ...empty, default: defaultOf(file), overrides, allow, listed };
+  }
+  const file = version1(content, []);
+  return {
+    ...empty,
+    default: defaultOf(file),
+    sources: new Map(Object.entries(file.environments)),
+  };
+}
+
+function defaultOf(file: Version1 | Version2): string | undefined {
+  const names = Object.keys(file.environments);
   if (names.length === 0) reject(["environments"], "is empty");
-  if (project.default === undefined || names.includes(project.default)) return project;
-  return reject(["default"], "must be one of the environments");
+  if (file.default === undefined) return names.length === 1 ? names[0] : undefined;
+  if (!names.includes(file.default)) reject(["default"], "must be one of the environments");
+  return file.default;
 }
 
 function isReference(text: string): boolean {
@@ -248,8 +270,9 @@ export function folderProjectText(list: readonly string[], chosen: string | unde
 }
 
 /** Throws `TextError`. */
-export function applicationProjectText(project: Omit<ApplicationProject, "version">): string {
-  const { application, overrides, allow, server } = project;
+export function applicationProjectText(project: Omit<Version3, "version">): string {
+  const { application, overrides, server } = project;
+  const allow = project.allow?.length ? project.allow : undefined;
   const content = { version: 3, application, default: project.default, overrides, allow, server };
   const text = `# Commit this file, but not your overrides. ${quotedCommand("env list")} shows the environments.\n${yamlText(content)}`;
   parseProject(text);

@@ -2,9 +2,9 @@
 import { lstatSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { folderRule } from "../../contract/environment-definition.ts";
-import { folderNamed } from "../../features/environments/shared/variables.ts";
+import { folderNamed, type Folder } from "../../features/environments/shared/variables.ts";
 import type { GetEnvironmentRequest } from "../../generated/public-contract.ts";
-import { UsageError } from "../core/errors.ts";
+import { CommandFailure, UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
 import {
   isEnvironmentName,
@@ -16,12 +16,7 @@ import {
   readFound,
 } from "../core/found-file.ts";
 import { attempt } from "../core/attempt.ts";
-import type {
-  ApplicationProject,
-  FolderProject,
-  Project,
-  ProjectEnvironment,
-} from "./project-file.ts";
+import type { NamedSources, Project } from "./project-file.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const invalidName = "Invalid environment: expected a name such as dev, or a folder: shop/dev/";
@@ -31,12 +26,15 @@ export interface FoundProject {
   readonly project: Project;
 }
 
-/** An environment of version 2 or 3, or a folder that was named in its place. */
+/** An environment of a project, or a folder that was named in its place. */
 export interface Environment {
   readonly name: string;
-  /** A later one wins, and writes go to the last. */
+  /**
+   * The last is its own folder, which takes the writes and by which the server is asked for it. Any
+   * others come from an older project file, and stand in for includes until it has a definition.
+   */
   readonly folders: readonly string[];
-  /** Whether its only folder must or may have a definition. Absent: definitions are ignored. */
+  /** Whether its own folder must have a definition. By default, it is optional. */
   readonly definition?: "required" | "optional";
   /** If a command needs values, they are loaded with the folders, from one state. */
   readonly needs?: Pick<GetEnvironmentRequest, "only" | "overridden">;
@@ -85,47 +83,61 @@ export function overridesText({ overrides }: Environment, limits: Input): string
   throw new UsageError(`Cannot use ${limits.what}: a link leads out of the project (in "${file}")`);
 }
 
-/** An environment of the project, or the sources of one in version 1. Throws `UsageError`. */
+/** Returns the folders that a short name stands for, whether or not they exist. */
+export function foldersNamed(project: Project, name: string): readonly string[] | undefined {
+  const { application, listed } = project;
+  return application === undefined ? listed.get(name) : [`${application}${name}/`];
+}
+
+/** An environment of the project, or the flags of `run` that the name means. Throws `UsageError`. */
 export function chosenIn(
   { file, project }: FoundProject,
   requested: string | undefined,
-): Environment | { readonly name: string; readonly sources: ProjectEnvironment } {
-  const origin = requested === undefined && ({ isDefault: true } as const);
-  if (project.version === 3) return { ...definedIn(file, project, requested), ...origin };
-  const names = Object.keys(project.environments);
-  const name = requested ?? project.default ?? (names.length === 1 ? names[0] : undefined);
-  if (name === undefined || !names.includes(name)) {
-    const missing = name === undefined ? "default environment" : `environment "${name}"`;
-    throw new UsageError(
-      `Cannot use ${input.what}: it has no ${missing}; name one of ${names.join(", ")}, or add a line to it (in "${file}")`,
-    );
-  }
-  if (project.version !== 2) return { name, sources: project.environments[name] ?? {} };
+): Environment | { readonly name: string; readonly sources: NamedSources } {
+  const name = requested ?? project.default;
+  if (name === undefined) throw lacking({ file, project }, "default environment");
+  if (!isEnvironmentName(name)) throw new UsageError(`${invalidName}; a name ${nameRule}`);
+  const sources = project.sources.get(name);
+  if (sources !== undefined) return { name, sources };
+  const folders = foldersNamed(project, name);
+  if (folders === undefined) throw lacking({ file, project }, `environment "${name}"`);
+  const { overrides: path, allow } = project;
   return {
     name,
-    folders: project.environments[name] ?? [],
-    ...settingsOf(file, project),
-    ...origin,
+    folders,
+    definition: project.listed.has(name) ? "optional" : "required",
+    overrides: path === undefined ? undefined : { root: dirname(file), path },
+    project: { file, allow },
+    ...(requested === undefined && { isDefault: true }),
   };
 }
 
-function definedIn(file: string, project: ApplicationProject, name = project.default): Environment {
-  if (name === undefined) {
-    throw new UsageError(
-      `Cannot use ${input.what}: it has no default environment; name one of ${quotedCommand("env list")} with -e (in "${file}")`,
-    );
-  }
-  if (!isEnvironmentName(name)) throw new UsageError(`${invalidName}; a name ${nameRule}`);
-  const folders = [`${project.application}${name}/`];
-  return { name, folders, definition: "required", ...settingsOf(file, project) };
+function lacking({ file, project }: FoundProject, what: string): UsageError {
+  const names = [...project.listed.keys(), ...project.sources.keys()];
+  const choice =
+    names.length > 0
+      ? `${names.join(", ")}, or add a line to it`
+      : `${quotedCommand("env list")} with -e`;
+  return new UsageError(
+    `Cannot use ${input.what}: it has no ${what}; name one of ${choice} (in "${file}")`,
+  );
 }
 
-function settingsOf(
-  file: string,
-  { overrides: path, allow = [] }: ApplicationProject | FolderProject,
-): Pick<Environment, "overrides" | "project"> {
-  const overrides = path === undefined ? undefined : { root: dirname(file), path };
-  return { overrides, project: { file, allow } };
+/**
+ * A definition takes the place of the folders that an older project file lists. If it lacks one of
+ * them or changes their order, the program would get other variables, so this function throws.
+ */
+export function requireListedFolders(
+  { name, folders: listed }: Environment,
+  loaded: readonly Pick<Folder, "prefix">[],
+): void {
+  const kept = loaded.map(({ prefix }) => prefix).filter((each) => listed.includes(each));
+  if (kept.join() === listed.join()) return;
+  throw new CommandFailure(
+    "command_failed",
+    `The project file lists ${listed.join(", ")} for ${name}, but the definition of ${listed.at(-1)} does not include those folders in that order`,
+    `Convert the file with ${quotedCommand("setup", "APPLICATION")}.`,
+  );
 }
 
 /** No environment's name has a slash. Throws `UsageError`. */
@@ -138,10 +150,10 @@ export function folderEnvironment(requested: string | undefined): Environment | 
 
 /** Returns `prod` for `shop/prod/`, and undefined for a folder that the project has no name for. */
 export function shortNameOf(project: Project, folder: string): string | undefined {
-  if (project.version === 2) {
-    return Object.entries(project.environments).find(([, each]) => each.at(-1) === folder)?.[0];
+  if (project.application === undefined) {
+    return [...project.listed].find(([, each]) => each.at(-1) === folder)?.[0];
   }
-  if (project.version !== 3 || !folder.startsWith(project.application)) return undefined;
+  if (!folder.startsWith(project.application)) return undefined;
   const name = folder.slice(project.application.length, -1);
   return isEnvironmentName(name) ? name : undefined;
 }
@@ -159,14 +171,11 @@ export async function withProject(
     const found = await (named === undefined ? findFolderProject() : findProject(named));
     if (found === undefined) return environment;
     const { file, project } = found;
-    if (project.version !== 2 && project.version !== 3) return environment;
     const isInside =
-      project.version === 3
-        ? environment.name.startsWith(project.application)
-        : shortNameOf(project, environment.name) !== undefined;
-    return isInside
-      ? { ...environment, project: { file, allow: project.allow ?? [] } }
-      : environment;
+      project.application === undefined
+        ? shortNameOf(project, environment.name) !== undefined
+        : environment.name.startsWith(project.application);
+    return isInside ? { ...environment, project: { file, allow: project.allow } } : environment;
   } catch (error) {
     // A broken project file must not stop a command that can do without one.
     if (!(error instanceof UsageError)) throw error;
@@ -181,7 +190,7 @@ export function noProject(requested: string | undefined): UsageError {
   );
 }
 
-/** For a command that does not know version 1. Throws `UsageError`. */
+/** Throws `UsageError`. */
 export async function environmentOf(requested: string | undefined): Promise<Environment> {
   const folder = folderEnvironment(requested);
   if (folder !== undefined) return withProject(folder);

@@ -19,7 +19,7 @@ import { isCallError, isSettingsError, unlessDenied, UsageError } from "../core/
 import { findShortName, type FolderParameter, type Reading } from "../core/folder-parameters.ts";
 import { printNotice, printWarning } from "../core/output.ts";
 import type { Project } from "./project-file.ts";
-import { findFolderProject, findProject } from "./project.ts";
+import { findFolderProject, findProject, foldersNamed } from "./project.ts";
 
 export async function expandIn(
   command: CliCommand,
@@ -64,13 +64,11 @@ async function findProjectOf(command: CliCommand): Promise<Project | undefined> 
 
 /** Returns the folder that `-e` would take for the name, whether or not it exists. */
 function folderIn(project: Project, name: string): string | undefined {
-  if (project.version === 3) {
-    const [top] = project.application.split("/");
-    const isFull = name.startsWith(`${top}/`) || `${name}/` === project.application;
-    return isFull ? undefined : `${project.application}${name}/`;
-  }
-  if (project.version !== 2 || !Object.hasOwn(project.environments, name)) return undefined;
-  return project.environments[name]?.at(-1);
+  const { application } = project;
+  const isFull =
+    application !== undefined &&
+    (name.startsWith(`${application.split("/")[0]}/`) || `${name}/` === application);
+  return isFull ? undefined : foldersNamed(project, name)?.at(-1);
 }
 
 /** The search for the meaning of one name. */
@@ -107,7 +105,7 @@ async function resolve(
     // A denied call is audited and could raise an alarm.
     const [mayList = false] = await checkAll(client, [{ action: "holdfast:ListFolder" }]);
     const search = { client, command, mayList, reading, name, first, folder };
-    const isInProject = project.version === 2 || (await isFoundInProject(search, outer));
+    const isInProject = project.listed.has(first) || (await isFoundInProject(search, outer));
     if (!isInProject) {
       await warnOfNewFolder(search);
       return undefined;

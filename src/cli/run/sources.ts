@@ -8,7 +8,7 @@ import { UsageError } from "../core/errors.ts";
 import { projectOverrides, readEnvFiles, type FileChoices } from "./env-files.ts";
 import { soleReference, type EnvFile, type Sources } from "./environment.ts";
 import { nearestFile } from "../core/found-file.ts";
-import type { ProjectEnvironment } from "./project-file.ts";
+import type { NamedSources } from "./project-file.ts";
 import {
   chosenIn,
   findFolderProject,
@@ -76,7 +76,7 @@ export async function sourcesOf(
     prefixes: joined(older?.fromPrefix, options.fromPrefix),
     explicit: joined(variables, options.env),
     upcase: (options.upcase ?? older?.upcase) === true,
-    project: older && { prefixes: older.fromPrefix ?? [], names: variables.map(({ key }) => key) },
+    isFromProject: older !== undefined,
   };
 }
 
@@ -95,7 +95,7 @@ function localOverrides(
 async function projectSources(
   options: SourceOptions,
   warn: Sources["warn"],
-): Promise<{ environment?: Environment; older?: ProjectEnvironment }> {
+): Promise<{ environment?: Environment; older?: NamedSources }> {
   const folder = folderEnvironment(options.environment);
   if (folder !== undefined) return { environment: await withProject(folder, options.project) };
   const found = await projectFor(options, warn);
@@ -106,7 +106,7 @@ async function projectSources(
   return "folders" in chosen ? { environment: chosen } : { older: chosen.sources };
 }
 
-function secretsIn({ from = [], fromPrefix = [], env = {} }: ProjectEnvironment): unknown[] {
+function secretsIn({ from = [], fromPrefix = [], env = {} }: NamedSources): unknown[] {
   const ids = [...from, ...Object.values(env)].map((each) => soleReference(each)?.secretId);
   return [...new Set([...ids, ...fromPrefix.map((prefix) => `${prefix}*`)])];
 }

@@ -52,35 +52,31 @@ interface Scope {
 
 /** The secrets of all of the project's environments. */
 export async function scopeOf(client: HoldfastClient, file: string): Promise<Scope> {
-  const { project } = (await findProject(file)) ?? {};
-  if (project?.version === 3) {
-    const { application, overrides } = project;
-    const defined = await unlessDenied(fetchDefinitions(client, { prefix: application }));
-    const outside = (field: "include" | "uses"): string[] =>
-      [...new Set([...(defined?.values() ?? [])].flatMap((each) => each[field]))].filter(
-        (name) => !name.startsWith(application),
-      );
-    return {
-      prefix: [application, ...outside("include")],
-      secret: outside("uses"),
-      shared: outside("include"),
-      overrides: overrides && join(dirname(file), overrides),
-    };
-  }
-  if (project?.version === 2) {
-    const prefix = [...new Set(Object.values(project.environments).flat())];
-    return {
-      prefix,
-      secret: [],
-      shared: [...new Set(Object.values(project.environments).flatMap((all) => all.slice(0, -1)))],
-      overrides: project.overrides && join(dirname(file), project.overrides),
-    };
-  }
-  const all = Object.values(project?.environments ?? {});
-  const references = all.flatMap(({ from = [], env = {} }) => [...from, ...Object.values(env)]);
+  const { application, listed, sources, overrides } = (await findProject(file))?.project ?? {};
+  const defined =
+    application === undefined
+      ? undefined
+      : await unlessDenied(fetchDefinitions(client, { prefix: application }));
+  const definitions = [...(defined?.values() ?? [])];
+  const lists = [...(listed?.values() ?? [])];
+  const flags = [...(sources?.values() ?? [])];
+  const outside = (names: readonly string[]): string[] =>
+    [...new Set(names)].filter(
+      (name) => application === undefined || !name.startsWith(application),
+    );
+  const included = definitions.flatMap(({ include }) => include);
+  const prefixes = flags.flatMap(({ fromPrefix = [] }) => fromPrefix);
+  const named = flags
+    .flatMap(({ from = [], env = {} }) => [...from, ...Object.values(env)])
+    .flatMap((each) => soleReference(each)?.secretId ?? []);
   return {
-    prefix: [...new Set(all.flatMap(({ fromPrefix = [] }) => fromPrefix))],
-    secret: [...new Set(references.flatMap((each) => soleReference(each)?.secretId ?? []))],
+    prefix: [
+      ...(application === undefined ? [] : [application]),
+      ...outside([...included, ...lists.flat(), ...prefixes]),
+    ],
+    secret: outside([...definitions.flatMap(({ uses }) => uses), ...named]),
+    shared: outside([...included, ...lists.flatMap((folders) => folders.slice(0, -1))]),
+    overrides: overrides && join(dirname(file), overrides),
   };
 }
 

@@ -75,7 +75,7 @@ describe("an environment on the command line", () => {
     assert.match(await admin.ok("setup APP"), /already set up.* It lacks APP\/qa\//);
 
     assert.equal(readFileSync(join(dev.root, "holdfast.yaml"), "utf8"), written);
-    assert.equal(parseProject(written).version, 2);
+    assert.equal(parseProject(written).application, undefined);
     await dev.fails("setup other", /it exists/);
     await dev.fails("setup APP/dev --force", /looks like one environment/);
     for (const line of ["list -e prod", "get -e prod A", "diff dev prod", "run -e prod true"]) {

@@ -252,7 +252,7 @@ describe("a defined environment on the command line", () => {
     assert.deepEqual(await served(admin, "prod/"), {});
     assert.match(await admin.ok("setup APP"), /already set up, with dev, staging, prod\.\n$/);
     await reader.ok("setup APP --force");
-    assert.equal(projectOf(admin).version, 3);
+    assert.equal(projectOf(admin).application, `${admin.app}/`);
   });
 
   it("replaces version 2 only when confirmed, and the plan names what changes", async () => {
@@ -269,7 +269,7 @@ describe("a defined environment on the command line", () => {
     await admin.ok("setup APP --yes");
 
     const kept = { default: "dev", overrides: ".env.local" };
-    assert.deepEqual(projectOf(admin), { version: 3, application: `${admin.app}/`, ...kept });
+    assert.partialDeepStrictEqual(projectOf(admin), { application: `${admin.app}/`, ...kept });
     assert.deepEqual(await admin.variables("-e prod"), {
       HOST: "hunter2",
       SAME: "1",

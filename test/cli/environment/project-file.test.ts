@@ -4,10 +4,9 @@ import { parseProject } from "../../../src/cli/run/project-file.ts";
 
 describe("a project file of version 2", () => {
   it("gives each environment a list of folders", () => {
-    assert.deepEqual(parseProject("version: 2\nenvironments:\n  dev: a/ # c\n  qa: [s/, a/]\n"), {
-      version: 2,
-      environments: { dev: ["a/"], qa: ["s/", "a/"] },
-    });
+    const { listed } = parseProject("version: 2\nenvironments:\n  dev: a/ # c\n  qa: [s/, a/]\n");
+
+    assert.deepEqual(Object.fromEntries(listed), { dev: ["a/"], qa: ["s/", "a/"] });
   });
 
   for (const path of ["../.env", "/etc/passwd", "a/../../b"]) {
@@ -22,11 +21,9 @@ describe("a project file of version 3", () => {
   const head = "version: 3\napplication: shop/\n";
 
   it("needs an application, and may name a server", () => {
-    assert.deepEqual(parseProject(`${head}server: https://[::1]:7401 # c\n`), {
-      version: 3,
-      application: "shop/",
-      server: "https://[::1]:7401",
-    });
+    const { application, server } = parseProject(`${head}server: https://[::1]:7401 # c\n`);
+
+    assert.deepEqual([application, server], ["shop/", "https://[::1]:7401"]);
     assert.throws(() => parseProject("version: 3\n"), /"application" must be a folder/);
   });
 
