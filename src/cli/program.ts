@@ -4,12 +4,12 @@ import { debuglog } from "node:util";
 import { Command, CommanderError, Option, type Help } from "commander";
 import { packageVersion } from "../base/package-folder.ts";
 import { hasColour, printEscaped, styled } from "../base/terminal.ts";
-import { quotedCommand } from "../contract/commands/remedy.ts";
 import { CliCommand, group, subcommand } from "./core/command.ts";
 import { findFolderParameters } from "./core/folder-parameters.ts";
 import { exitCodes, reportUsage, UsageError } from "./core/errors.ts";
-import { formatOf, formats, printWarning } from "./core/output.ts";
+import { formatOf, formats } from "./core/output.ts";
 import { folderFinders } from "./core/job-access.ts";
+import { hasProfileFlag } from "./core/profiles.ts";
 import { reportError } from "./report-error.ts";
 
 type Loader = () => Promise<{ readonly commands: readonly CliCommand[] }>;
@@ -183,7 +183,10 @@ export async function runProgram(typed: readonly string[], environment?: string)
       (await import("./run/workload-folder.ts")).findWorkloadFolder(command),
     );
     requireUntracedChildren(command);
-    warnOfSecondEnvironment(command, words);
+    // The variable may name a node of another region than the profile's.
+    if (hasProfileFlag(command) && command.getOptionValueSource("socket") === "env") {
+      command.setOptionValue("socket", undefined);
+    }
     if (command instanceof CliCommand) await expandShortNames(command);
   });
   reportErrorsTo(program, onCommand);
@@ -204,22 +207,6 @@ function requireUntracedChildren(command: Command): void {
   if (!["run", "agent"].includes(command.name()) || !debuglog("child_process").enabled) return;
   throw new UsageError(
     'NODE_DEBUG includes child_process, so Node.js would print the secrets. Set it only for your program, as in "env NODE_DEBUG=child_process PROGRAM".',
-  );
-}
-
-function warnOfSecondEnvironment(command: Command, words: readonly string[]): void {
-  const own = words.slice(0, words.includes("--") ? words.indexOf("--") : undefined);
-  const named = own.flatMap((word, at) => {
-    if (takesValue(command, own[at - 1])) return [];
-    if (["-e", "--environment"].includes(word)) return own[at + 1] ?? [];
-    return /^(?:-e|--environment=)(.+)/.exec(word)?.[1] ?? [];
-  });
-  // As in "docker run -e NAME=VALUE", what follows an equals sign may be a secret.
-  const ignored = named.filter((each) => each !== named.at(-1)).map((each) => each.split("=")[0]);
-  if (ignored.length === 0 || !takesValue(command, "-e")) return;
-  printWarning(
-    `Only the last -e counts, so this ignores ${ignored.join(", ")}. To combine environments, run ${quotedCommand("env create", "NAME", { include: "OTHER" })}.`,
-    command,
   );
 }
 
@@ -331,7 +318,7 @@ export async function buildProgram(isNeeded: (name: string) => boolean): Promise
     .addOption(
       new Option("-o, --output <format>", "the output format").choices(formats).default("table"),
     )
-    .option("--profile <profile>", "the profile to use; overrides HOLDFAST_PROFILE")
+    .option("--profile <profile>", "use this profile's server, token and CA, whatever variables are set")
     .option("--endpoint <host:port>", "the nodes to connect to; overrides HOLDFAST_ENDPOINT")
     .option("--token-file <file>", "read the token from a file; overrides HOLDFAST_TOKEN")
     .option("--ca-file <file>", "the CA certificates; overrides HOLDFAST_CA_FILE")

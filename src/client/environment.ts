@@ -102,6 +102,8 @@ export function withoutOwnCredentials(
     /^HOLDFAST_(?!(?:ENDPOINT|CA_FILE|REGION|PROFILE|HOME|DATA_DIR|SOCKET)$)/.test(name) ||
     (isOwnKey && /^AWS_(?:ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN)$/.test(name)) ||
     tokens.some((each) => value.includes(each));
-  const kept = Object.entries(environment).filter((entry) => !isCredential(entry));
+  const kept = Object.entries(environment).filter(
+    (entry) => entry[1] !== undefined && !isCredential(entry),
+  );
   return Object.fromEntries(kept) as Record<string, string>;
 }

@@ -94,11 +94,12 @@ describe("login and profiles", () => {
     assert.ok(!stdout.includes(token));
   });
 
-  it("lets variables and options win, and sends its token elsewhere only if named", async () => {
+  it("lets variables win over all but --profile, and sends its token elsewhere only if named", async () => {
     await login("prod", prod);
 
-    const [variables, named, wrongToken, unnamed, flags] = await Promise.all([
+    const [variables, named, flagged, wrongToken, unnamed, flags] = await Promise.all([
       holdfast(get, staging.environment),
+      holdfast(get, { ...staging.environment, HOLDFAST_PROFILE: "prod" }),
       holdfast(`${get} --profile prod`, staging.environment),
       holdfast(get, { HOLDFAST_TOKEN: "hft_wrong" }),
       holdfast(`${get} ${flagsOf(staging)}`),
@@ -106,6 +107,7 @@ describe("login and profiles", () => {
     ]);
 
     assert.deepEqual([variables.stdout, variables.stderr], ["staging", ""]);
+    assert.deepEqual([flagged.stdout, flagged.stderr], ["prod", ""]);
     assert.equal(named.stdout, "staging");
     assert.match(named.stderr, /^Warning: HOLDFAST_ENDPOINT .* overrides the profile "prod"/);
     assert.match(wrongToken.stderr, /UnrecognizedClientException/);
@@ -113,10 +115,10 @@ describe("login and profiles", () => {
     assert.deepEqual([unnamed.exitCode, flags.stdout], [2, "staging"]);
   });
 
-  it("warns when a variable replaces the token of a profile that was named", async () => {
+  it("warns when a variable replaces the token of HOLDFAST_PROFILE", async () => {
     await login("prod", prod);
 
-    const { stderr } = await holdfast(`${get} --profile prod`, { HOLDFAST_TOKEN: "hft_other" });
+    const { stderr } = await holdfast(get, { HOLDFAST_PROFILE: "prod", HOLDFAST_TOKEN: "hft_other" });
 
     assert.match(stderr, /^Warning: HOLDFAST_TOKEN overrides the token of the profile "prod"/);
   });

@@ -1,5 +1,6 @@
 // The guards of `holdfast run` and `inject`. run.slow.test.ts has the rest.
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { runHoldfast, type Run } from "./run-holdfast.ts";
@@ -20,6 +21,11 @@ describe("what holdfast run guards against", () => {
     return runHoldfast(line.split(" "), { environment, cwd: node.folder });
   }
 
+  function inProcess(line: string, variables: object = {}, stdin = ""): Promise<Run> {
+    const environment = { ...node.environment, ...variables };
+    return runHoldfast(line.split(" "), { environment, stdin });
+  }
+
   it("passes inherited variables on as text, and names those that look like references", async () => {
     const inherited = {
       TITLE: "Fix {{holdfast:password}}",
@@ -35,5 +41,37 @@ describe("what holdfast run guards against", () => {
     assert.equal(stdout, `${Object.values(inherited).join("\n")}\n`);
     assert.match(stderr, /^holdfast: .* TITLE, MALFORMED\. .*--resolve-inherited.*\n$/);
     assert.doesNotMatch(stderr, /Fix|password/);
+  });
+
+  it("takes the server, the token and the CA from --profile, also for the program", async () => {
+    const home = { XDG_CONFIG_HOME: join(node.folder, "config") };
+    const other = {
+      ...home,
+      HOLDFAST_ENDPOINT: "127.0.0.1:1",
+      HOLDFAST_TOKEN: "hft_other",
+      HOLDFAST_CA_FILE: "/nonexistent",
+      HOLDFAST_REGION: "other",
+      HOLDFAST_OTHER_REGIONS: "/nonexistent",
+    };
+    await inProcess("login --profile staging", home);
+
+    const { stdout, stderr } = await holdfast("run --profile staging --from password env", other);
+
+    assert.deepEqual(stdout.match(/^HOLDFAST_.*/gm), ["HOLDFAST_PROFILE=staging"], stderr);
+    assert.equal((await inProcess("whoami --profile=", home)).exitCode, 2);
+    const sealed = await inProcess("seal --yes --profile staging", { HOLDFAST_SOCKET: "/none" });
+    assert.match(sealed.stderr, /No node was specified/);
+    const renewed = await inProcess("login --profile staging", other, node.environment["HOLDFAST_TOKEN"]);
+    assert.equal(renewed.exitCode, 0, renewed.stderr);
+  });
+
+  it("rejects a second -e, without quoting it", async () => {
+    for (const line of ["list -e a/ --env=b/", "webhook create x -ea/ -e KEY=hunter2"]) {
+      const { exitCode, stderr } = await inProcess(line);
+
+      assert.equal(exitCode, 2, line);
+      assert.match(stderr, /^-e was given twice/);
+      assert.doesNotMatch(stderr, /hunter2/);
+    }
   });
 });

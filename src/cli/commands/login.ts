@@ -22,6 +22,7 @@ import { UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import {
   changeProfiles,
+  hasEndpoints,
   isLastingFile,
   namedProfile,
   profileAt,
@@ -255,8 +256,20 @@ async function withToken(
   return { ...profile, console: origin, token: await tokenBySingleSignOn({ origin, ca }, where) };
 }
 
+/**
+ * A login stores the variables in the profile of `--profile`. But they never move an existing one
+ * to another server: that takes an address or `--endpoint`.
+ */
+function settingsToStore(url: string | undefined, self: Command): Settings {
+  const { HOLDFAST_ENDPOINT: variable = "" } = process.env;
+  const before = readProfiles().byName.get(namedProfile(self) ?? "");
+  const isAddressed = (url ?? self.optsWithGlobals()["endpoint"]) !== undefined;
+  const isOther = before !== undefined && variable !== "" && !hasEndpoints(before, variable);
+  return isOther && !isAddressed ? givenSettings(self) : givenSettings(self, process.env);
+}
+
 async function login(url: string | undefined, typed: LoginOptions, self: Command): Promise<Output> {
-  const settings = givenSettings(self);
+  const settings = settingsToStore(url, self);
   const destination = destinationOf(url, typed, settings, self);
   const named = destination?.forProject?.name ?? namedProfile(self);
   const { given, options, ...address } =
@@ -374,7 +387,7 @@ async function revokeSignOn(profile: Profile): Promise<boolean> {
 function warnOfVariables(variables: readonly string[], self: Command): void {
   const set = variables.filter((name) => (process.env[name] ?? "") !== "");
   if (set.length === 0) return;
-  printWarning(`Variables override profiles. To clear them, run: unset ${set.join(" ")}`, self);
+  printWarning(`Variables override a profile, except that of --profile. To clear them, run: unset ${set.join(" ")}`, self);
 }
 
 function viewOf(name: string, profile: Profile, current?: string): Record<string, unknown> {

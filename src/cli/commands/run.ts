@@ -8,6 +8,7 @@ import {
   completeAccess,
   connect,
   profileOfChildren,
+  shellSettings,
   tokenReader,
 } from "../core/connection.ts";
 import { readBytes, modeAndOwner, fileSettingsOf, environmentOption } from "../core/input.ts";
@@ -107,7 +108,7 @@ export const commands = [
         configFile: config,
         tokenFile: self.optsWithGlobals<{ tokenFile?: string }>().tokenFile,
         connection: async (token) => {
-          const own = { ...process.env, ...(token !== undefined && { HOLDFAST_TOKEN: token }) };
+          const own = { ...shellSettings(self), ...(token !== undefined && { HOLDFAST_TOKEN: token }) };
           const access = clientOptionsOf(self, own);
           // The agent renews its token itself, and gives the same options to the clients of roles.
           const { readToken: readJobToken, ...options } = await completeAccess(access);

@@ -5,7 +5,7 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import { collect, command } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
-import { readText } from "../core/input.ts";
+import { readText, soleEnvironment } from "../core/input.ts";
 import { isStructured, reply } from "../core/output.ts";
 
 interface CreateOptions {
@@ -56,6 +56,7 @@ With the level own, you can create one for your own environments or folders.`,
     .option(
       "-e, --environment <environment>",
       "only this environment, with what it includes or uses",
+      soleEnvironment,
     )
     .option("--inherited", "also changes of what the environments under --prefix include or use")
     .option("--trust <file>", "the CA certificates for the receiver, in PEM")

@@ -11,6 +11,7 @@ import { isSettingsError } from "./errors.ts";
 import { holdNotices, printWarning, showProgress } from "./output.ts";
 import {
   hasEndpoints,
+  hasProfileFlag,
   namedProfile,
   noProfile,
   profileAt,
@@ -66,10 +67,23 @@ export async function completeAccess(access: Access, folder?: string): Promise<C
   return (await import("./workload.ts")).completeWorkload(options, workload, { folder, service });
 }
 
+/** The variables that a profile has a setting for, each without a value. */
+const replacedByProfile: Settings = Object.fromEntries(
+  Object.keys(settingsOf({ endpoint: "" })).map((name) => [name, undefined]),
+);
+
+/**
+ * The variables of this process that apply to the command. `--profile` replaces those for the
+ * connection as a whole, so that one server's token or CA is never combined with another server.
+ */
+export function shellSettings(command: Command): Settings {
+  return hasProfileFlag(command) ? { ...process.env, ...replacedByProfile } : process.env;
+}
+
 /** Each setting from its global option, else from `environment`, else from the profile. */
 export function clientOptionsOf(
   command: Command,
-  environment: NodeJS.ProcessEnv = process.env,
+  environment: NodeJS.ProcessEnv = shellSettings(command),
 ): ClientOptions {
   const warnOfHold = holdWarning(command);
   const onAnswer = (note: AnswerNote): void => {
@@ -88,7 +102,7 @@ const peeked = new WeakMap<Command, ClientOptions>();
  * `clientOptionsOf` gets the same credentials, because a token in a pipe can be read only once.
  */
 export function peekClientOptions(command: Command): ClientOptions {
-  const access = peeked.get(command) ?? accessOf(command, process.env);
+  const access = peeked.get(command) ?? accessOf(command, shellSettings(command));
   peeked.set(command, access);
   return access;
 }
@@ -160,21 +174,22 @@ function isWithoutProfile(command: Command, environment: NodeJS.ProcessEnv): boo
 }
 
 /**
- * HOLDFAST_PROFILE for a child process, which gets no token. With it, a nested command acts as the
- * same principal in the same region, or fails. `token` is that of `clientOptionsOf`.
+ * The variables to set or remove for a child process, which gets no token. A nested command then
+ * acts as the same principal in the same region, or fails. `token` is that of `clientOptionsOf`.
  */
 export function profileOfChildren(
   command: Command,
   token: string,
-  environment: NodeJS.ProcessEnv = process.env,
-): Readonly<Record<string, string>> {
+  environment: NodeJS.ProcessEnv = shellSettings(command),
+): Settings {
   if (isUnfetched(token)) return withoutJobToken;
   const { endpoint, tokenFile } = command.optsWithGlobals<Partial<Record<string, string>>>();
   const isOverridden = (endpoint ?? tokenFile ?? environment["HOLDFAST_TOKEN"] ?? "") !== "";
   const name = isOverridden
     ? noProfile
     : (namedProfile(command, environment) ?? projectLogin(command, environment)?.name);
-  return name === undefined ? {} : { HOLDFAST_PROFILE: name };
+  if (name === undefined) return {};
+  return { ...(hasProfileFlag(command) && replacedByProfile), HOLDFAST_PROFILE: name };
 }
 
 /** Reads `token` again where it came from: the file of `--token-file`, or a profile. */
@@ -185,7 +200,7 @@ export function tokenReader(command: Command, token: string): ClientOptions["rea
     return /^\/(dev|proc)\//.test(tokenFile) ? undefined : () => textIfRegular(tokenFile)?.trim();
   }
   const isOwn = (text = ""): boolean => isSameSecret(Buffer.from(text.trim()), Buffer.from(token));
-  if (isOwn(process.env["HOLDFAST_TOKEN"])) return undefined;
+  if (isOwn(shellSettings(command)["HOLDFAST_TOKEN"])) return undefined;
   const [name = "", first] = [...readProfiles().byName].find(([, each]) => isOwn(each.token)) ?? [];
   return () => {
     const profile = readProfiles().byName.get(name);
@@ -209,7 +224,7 @@ function hasOwnAccess(command: Command, environment: NodeJS.ProcessEnv): boolean
  */
 export function projectLogin(
   command: Command,
-  environment: NodeJS.ProcessEnv = process.env,
+  environment: NodeJS.ProcessEnv = shellSettings(command),
 ): { readonly server: string; readonly name: string | undefined } | undefined {
   const server = hasOwnAccess(command, environment) ? undefined : projectServer(command);
   return server === undefined ? undefined : { server, name: profileAt(readProfiles(), server) };
@@ -242,7 +257,7 @@ function defaultProfile(
 
 /** The address at which the command's profile logged in, if it uses one. */
 export function loginAddress(command: Command): string | undefined {
-  if (hasOwnAccess(command, process.env)) return undefined;
+  if (hasOwnAccess(command, shellSettings(command))) return undefined;
   const { current = "", byName } = readProfiles();
   const profile = byName.get(namedProfile(command) ?? projectLogin(command)?.name ?? current);
   return serverIn(`server: ${profile?.server ?? profile?.console}`);
@@ -279,7 +294,7 @@ function adviseWithoutLogin(given: Settings, environment: NodeJS.ProcessEnv): st
     : `or run ${quotedCommand("login")}`;
 }
 
-/** Variables take precedence, but a user who names a profile expects to act as its principal. */
+/** HOLDFAST_TOKEN wins, but a user who sets HOLDFAST_PROFILE expects to act as its principal. */
 function warnOfOtherToken(
   command: Command,
   environment: NodeJS.ProcessEnv,
@@ -333,7 +348,7 @@ function explained(settings: Settings, advice: string): ClientOptions {
 }
 
 /** The settings of the global options and `environment`. An empty one counts as absent. */
-export function givenSettings(command: Command, environment = process.env): Settings {
+export function givenSettings(command: Command, environment = shellSettings(command)): Settings {
   const { endpoint, tokenFile, caFile } =
     command.optsWithGlobals<Partial<Record<string, string>>>();
   const token =
@@ -350,7 +365,7 @@ export function givenSettings(command: Command, environment = process.env): Sett
     ...(token !== undefined && { HOLDFAST_TOKEN: token }),
     ...(caFile !== undefined && { HOLDFAST_CA_FILE: caFile }),
   };
-  return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== ""));
+  return Object.fromEntries(Object.entries(settings).filter(([, value = ""]) => value !== ""));
 }
 
 export function settingsOf(profile: Profile): Settings {

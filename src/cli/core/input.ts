@@ -6,6 +6,7 @@ import { oneLine, printErr, meansYes } from "../../base/terminal.ts";
 import { decodeText, TextError } from "../../base/text-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type { PolicyFinding } from "../../generated/public-contract.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { isCallError, UsageError } from "./errors.ts";
 import { fileSettings, type ModeAndOwner, type FileSettings } from "../../base/file-settings.ts";
 import { requirePlainFile } from "../../base/ciphertext.ts";
@@ -122,7 +123,15 @@ export function fileSettingsOf(options: ModeAndOwner, file: string | undefined):
 export const environmentOption = new Option(
   "-e, --environment <environment>",
   "an environment of holdfast.yaml, or a folder such as shop/dev/",
-);
+).argParser(soleEnvironment);
+
+/** Commander's own error would quote the value, which in "-e NAME=VALUE" may be a secret. */
+export function soleEnvironment(name: string, before: string | undefined): string {
+  if (before === undefined) return name;
+  throw new UsageError(
+    `-e was given twice, but a command works on one environment. To combine two, run ${quotedCommand("env create", "NAME", { include: "OTHER" })}`,
+  );
+}
 
 export interface PlanOptions {
   readonly dryRun?: true;

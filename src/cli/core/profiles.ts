@@ -63,12 +63,17 @@ function homeFolder(): string {
   }
 }
 
+export function hasProfileFlag(command: Command): boolean {
+  return (command.optsWithGlobals()["profile"] ?? noProfile) !== noProfile;
+}
+
 /** The name in `--profile` or HOLDFAST_PROFILE. Throws `SettingsError`. */
 export function namedProfile(command: Command, environment = process.env): string | undefined {
   const { profile = environment["HOLDFAST_PROFILE"] ?? "" } = command.optsWithGlobals<{
     profile?: string;
   }>();
-  if (profile === "" || profile === noProfile) return undefined;
+  // An option that is empty by mistake must not fall back to another region or identity.
+  if ((profile === "" && !hasProfileFlag(command)) || profile === noProfile) return undefined;
   if (namePattern.test(profile)) return profile;
   throw new SettingsError("Invalid profile name: expected 1 to 64 characters of A-Z a-z 0-9 _.@-");
 }
