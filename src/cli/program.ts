@@ -318,7 +318,10 @@ export async function buildProgram(isNeeded: (name: string) => boolean): Promise
     .addOption(
       new Option("-o, --output <format>", "the output format").choices(formats).default("table"),
     )
-    .option("--profile <profile>", "use this profile's server, token and CA, whatever variables are set")
+    .option(
+      "--profile <profile>",
+      "use this profile's server, token and CA, whatever variables are set",
+    )
     .option("--endpoint <host:port>", "the nodes to connect to; overrides HOLDFAST_ENDPOINT")
     .option("--token-file <file>", "read the token from a file; overrides HOLDFAST_TOKEN")
     .option("--ca-file <file>", "the CA certificates; overrides HOLDFAST_CA_FILE")

@@ -2,11 +2,19 @@
 import { isUtf8 } from "node:buffer";
 import { statSync } from "node:fs";
 import { decodeText, readFailure, TextError } from "../base/text-file.ts";
-import { parseTemplate, ResolveError, type Template } from "../contract/references.ts";
+import { positionIn } from "../base/text.ts";
+import { malformed, parseTemplate, ResolveError, type Template } from "../contract/references.ts";
 import { stageFile, type StagedFile } from "../base/rendered-file.ts";
 import type { FileSettings } from "../base/file-settings.ts";
 
 export const maxTemplateBytes = 1024 * 1024;
+
+/**
+ * Other braces are literal text, so a misspelled reference would be copied into the result. Another
+ * language's variable, as in `{{ holdfast }}` or `{{ holdfast.url }}`, is no attempt at one.
+ */
+const misspelled =
+  /\{\{(?![ \t]*(?:holdfast|resolve:secretsmanager):)[-~\s]*(?i:holdfast(?:\s*:|\s+[\w."'])|resolve:\s*secretsmanager)/;
 
 /** UTF-8 stays byte for byte, line endings included. UTF-16 is converted. Throws `ResolveError`. */
 export function templateIn(bytes: Uint8Array, file: string): Template {
@@ -17,6 +25,13 @@ export function templateIn(bytes: Uint8Array, file: string): Template {
     throw new ResolveError(`Cannot use the template "${file}": ${readFailure(error)}`, {
       cause: error,
     });
+  }
+  const mistake = text.search(misspelled);
+  if (mistake >= 0) {
+    const expected = new ResolveError(
+      "expected {{ holdfast:NAME#KEY }}, in lower case and with the colon",
+    );
+    throw malformed(`"${file}" at ${positionIn(text, mistake)}`, expected);
   }
   return parseTemplate(text, `"${file}"`);
 }

@@ -118,7 +118,10 @@ describe("login and profiles", () => {
   it("warns when a variable replaces the token of HOLDFAST_PROFILE", async () => {
     await login("prod", prod);
 
-    const { stderr } = await holdfast(get, { HOLDFAST_PROFILE: "prod", HOLDFAST_TOKEN: "hft_other" });
+    const { stderr } = await holdfast(get, {
+      HOLDFAST_PROFILE: "prod",
+      HOLDFAST_TOKEN: "hft_other",
+    });
 
     assert.match(stderr, /^Warning: HOLDFAST_TOKEN overrides the token of the profile "prod"/);
   });

@@ -82,10 +82,10 @@ describe("holdfast run in a project", () => {
   it("leaves a command alone that names its own secrets", async () => {
     writeFileSync(file, "not: [valid");
 
-    const inherited = await run("", { A: "{{ holdfast:other#C }}" });
+    const inherited = await run("--resolve-inherited", { A: "{{ holdfast:other#C }}" });
 
     assert.equal(inherited.stdout, "c,,\n");
-    assert.match(inherited.stderr, /Not using .* because A refers to a secret/);
+    assert.match(inherited.stderr, /Not using .* because --resolve-inherited names/);
     assert.deepEqual(await run("--from other"), { ending: 0, stdout: ",,c\n", stderr: "" });
     assert.deepEqual(await run("--no-project"), { ending: 0, stdout: ",,\n", stderr: "" });
   });
@@ -168,7 +168,7 @@ describe("holdfast run in a project", () => {
   });
 
   it("does not read the secret of an overridden variable", async () => {
-    const flags = "--env A=missing --from missing#B --set A=1 --set B= --set C=3";
+    const flags = "--resolve-inherited --env A=missing --from missing#B --set A=1 --set B= --set C=3";
 
     assert.equal((await run(flags, { C: "{{ holdfast:missing }}" })).stdout, "1,,3\n");
   });

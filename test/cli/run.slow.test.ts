@@ -235,6 +235,8 @@ describe("giving secrets to a program", () => {
       }
       for (const [trap, code] of [
         ["trap 'exit 9' TERM", 9],
+        ["echo $password; trap 'exit 0' TERM", 1],
+        ["sleep 600 & trap 'exit 0' TERM", 0],
         [":", 143],
       ] as const) {
         await using run = start([
@@ -251,7 +253,7 @@ describe("giving secrets to a program", () => {
 
     it("masks both streams, also a value that is written in two parts", async () => {
       const script = `printf 'a s3c'; read -r x; echo ret/pw b; echo "$password" >&2`;
-      await using run = start(runLine("--from db", script));
+      await using run = start(runLine("--mask --from db", script));
       await run.prints(/^a $/);
 
       run.process.stdin.end("\n");
@@ -272,6 +274,15 @@ describe("giving secrets to a program", () => {
       await using run = start(runLine("--from db", `exec 3<&0; (${idle}) <&3 & exit 5`));
 
       assert.equal(await run.ending, 5);
+    });
+
+    it("keeps the program's own failure if it has masked data", async () => {
+      const flags = "--env URL=app#db-url --env ENCODED={{holdfast:db#password|base64}}";
+
+      const { ending, stderr } = await finished(runLine(flags, "echo s3cret/pw; exit 4"));
+
+      assert.equal(ending, 4);
+      assert.match(stderr, /the value of URL, ENCODED in /);
     });
 
     it("leaves a terminal alone, and Ctrl-C arrives once", async () => {
@@ -338,6 +349,19 @@ describe("giving secrets to a program", () => {
       assert.equal(run.stdout, "A=1 B=\nstop\nA=2 B=\nstop\nA=2 B=new\n");
     });
 
+    it("fails in the end if it has masked the data of an earlier start", async () => {
+      await node.client.createSecret({ name: "early", secretString: "first-value" });
+      await using run = start(runLine("--watch --from early", `echo "got $EARLY"; ${idle}`));
+      await run.prints(/got \*{5}/);
+      await put("early", "2");
+      await run.prints(/got 2/);
+
+      run.process.stdin.end();
+
+      assert.equal(await run.ending, 1);
+      assert.match(run.stderr, /the value of EARLY /);
+    });
+
     it("on a terminal, kills a grandchild that ignores SIGTERM before it starts again", async () => {
       await node.client.createSecret({ name: "lock", secretString: "1" });
       const script = `flock -n lockfile sh -c 'trap "" TERM; echo "got $LOCK"; ${idle}'; echo failed`;
@@ -396,13 +420,10 @@ describe("giving secrets to a program", () => {
       assert.equal(stdout, "640\nbefore\ns3cret/pw\n");
     });
 
-    it("warns of a template without references, and of a misspelled one", async () => {
-      const inject = (text: string) => inShell(`echo '${text}' | "$@" inject -`);
+    it("warns of a template without references", async () => {
+      const { stderr } = await inShell(`echo '{{ db#password }}' | "$@" inject -`);
 
-      assert.match((await inject("{{ db#password }}")).stderr, /has no reference/);
-      const { stderr } = await inject("{{ holdfast:db#password }} {{ holdfast db#password }}");
-      assert.match(stderr, /lacks the colon/);
-      assert.match((await inject("{{ holdfast:db }} {{- Holdfast:db }}")).stderr, /misspelled/);
+      assert.match(stderr, /has no reference/);
     });
 
     it("reports a full disk in one line", async () => {

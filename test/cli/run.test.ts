@@ -43,6 +43,28 @@ describe("what holdfast run guards against", () => {
     assert.doesNotMatch(stderr, /Fix|password/);
   });
 
+  it("fails if it masks a value in what may be data, and names the variable", async () => {
+    const { exitCode, stdout, stderr } = await holdfast("run --env KEY=password printenv KEY");
+
+    assert.deepEqual([exitCode, stdout], [1, "*****\n"]);
+    assert.match(stderr, /^holdfast: .* the value of KEY .*--no-mask.*--mask.*\n$/);
+  });
+
+  it("renders no template with a reference that it cannot parse", async () => {
+    for (const text of [
+      "{{ holdfast password }}",
+      "{{- Holdfast:password }}",
+      "{{holdfast:a b}}",
+    ]) {
+      const { exitCode, stdout, stderr } = await inProcess("inject -", {}, `one\n${text}`);
+
+      assert.deepEqual([exitCode, stdout], [2, ""], text);
+      assert.match(stderr, /^Malformed reference in "-" at line 2/);
+    }
+    const others = "{{ holdfast }} {{ holdfast.url }} {{ holdfast | upper }}";
+    assert.equal((await inProcess("inject -", {}, others)).stdout, others);
+  });
+
   it("takes the server, the token and the CA from --profile, also for the program", async () => {
     const home = { XDG_CONFIG_HOME: join(node.folder, "config") };
     const other = {
@@ -61,7 +83,11 @@ describe("what holdfast run guards against", () => {
     assert.equal((await inProcess("whoami --profile=", home)).exitCode, 2);
     const sealed = await inProcess("seal --yes --profile staging", { HOLDFAST_SOCKET: "/none" });
     assert.match(sealed.stderr, /No node was specified/);
-    const renewed = await inProcess("login --profile staging", other, node.environment["HOLDFAST_TOKEN"]);
+    const renewed = await inProcess(
+      "login --profile staging",
+      other,
+      node.environment["HOLDFAST_TOKEN"],
+    );
     assert.equal(renewed.exitCode, 0, renewed.stderr);
   });
 

@@ -33,7 +33,7 @@ describe("settings", () => {
   const tagsOf = async (secretId: string) => (await node.client.describeSecret({ secretId })).tags;
 
   async function printed(flags: string, text: string, variables = {}): Promise<string> {
-    const words = ["run", ...flags.split(" "), "--", "sh", "-c", `echo "${text}"`];
+    const words = ["run", "--mask", ...flags.split(" "), "--", "sh", "-c", `echo "${text}"`];
     const run = await runHoldfast(words, { environment: { ...node.environment, ...variables } });
     return run.stdout.trim() + run.stderr;
   }

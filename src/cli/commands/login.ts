@@ -387,7 +387,10 @@ async function revokeSignOn(profile: Profile): Promise<boolean> {
 function warnOfVariables(variables: readonly string[], self: Command): void {
   const set = variables.filter((name) => (process.env[name] ?? "") !== "");
   if (set.length === 0) return;
-  printWarning(`Variables override a profile, except that of --profile. To clear them, run: unset ${set.join(" ")}`, self);
+  printWarning(
+    `Variables override a profile, except that of --profile. To clear them, run: unset ${set.join(" ")}`,
+    self,
+  );
 }
 
 function viewOf(name: string, profile: Profile, current?: string): Record<string, unknown> {

@@ -1,7 +1,7 @@
 // `holdfast run`, `inject` and `agent`: the ways to give secrets to a program.
 import { closeSync } from "node:fs";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import type { Template } from "../../contract/references.ts";
+import { ResolveError, type Template } from "../../contract/references.ts";
 import { collect, command, keyValue, type KeyValue } from "../core/command.ts";
 import {
   clientOptionsOf,
@@ -12,6 +12,7 @@ import {
   tokenReader,
 } from "../core/connection.ts";
 import { readBytes, modeAndOwner, fileSettingsOf, environmentOption } from "../core/input.ts";
+import { UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type { ModeAndOwner } from "../../base/file-settings.ts";
@@ -21,7 +22,7 @@ import type { SourceOptions } from "../run/sources.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface RunOptions extends SourceOptions {
-  readonly mask: boolean;
+  readonly mask?: boolean;
   readonly offline?: true;
   readonly watch?: true;
   readonly pollInterval: number;
@@ -72,7 +73,11 @@ export const commands = [
       collect,
     )
     .option("--upcase", "convert the names from --from and --from-prefix to upper case")
-    .option("--no-mask", "do not mask values in output that goes to a pipe or a file")
+    .option(
+      "--mask",
+      "the output is a log: mask values, and do not fail for it; or HOLDFAST_MASK=1",
+    )
+    .option("--no-mask", "the output is data: mask nothing")
     .option("--offline", "start from the offline copy, without trying the server")
     .option("--watch", "restart the program when one of its values changes")
     .option("--poll-interval <duration>", "with --watch: also check this often", interval, 10)
@@ -108,7 +113,10 @@ export const commands = [
         configFile: config,
         tokenFile: self.optsWithGlobals<{ tokenFile?: string }>().tokenFile,
         connection: async (token) => {
-          const own = { ...shellSettings(self), ...(token !== undefined && { HOLDFAST_TOKEN: token }) };
+          const own = {
+            ...shellSettings(self),
+            ...(token !== undefined && { HOLDFAST_TOKEN: token }),
+          };
           const access = clientOptionsOf(self, own);
           // The agent renews its token itself, and gives the same options to the clients of roles.
           const { readToken: readJobToken, ...options } = await completeAccess(access);
@@ -132,8 +140,15 @@ async function inject(
   const destination = options.out === "-" ? undefined : options.out;
   const settings = fileSettingsOf(options, destination);
   const bytes = await readBytes(source, { what: "the template", limitBytes: maxTemplateBytes });
-  const template = templateIn(bytes, source);
-  warnOfMistakes(template, self);
+  let template: Template;
+  try {
+    template = templateIn(bytes, source);
+  } catch (error) {
+    throw error instanceof ResolveError ? new UsageError(error.message, { cause: error }) : error;
+  }
+  if (template.every((part) => typeof part === "string")) {
+    printWarning("The template has no reference to a secret. Write {{ holdfast:NAME#KEY }}.", self);
+  }
   const resolver = new Resolver(client);
   const content = await resolver.render(template);
   for (const notice of resolver.expiryNotices) {
@@ -143,20 +158,6 @@ async function inject(
   using file = stageRendered(content, { source, destination, settings });
   file.commit();
   return undefined;
-}
-
-/** Other braces are literal text, so a misspelled reference would be copied silently. */
-function warnOfMistakes(template: Template, self: Command): void {
-  const literals = template.filter((part) => typeof part === "string");
-  const form = "Write {{ holdfast:NAME#KEY }}.";
-  if (literals.some((text) => /\{\{[-~ \t]*holdfast[ \t:]/i.test(text))) {
-    printWarning(
-      `A "{{ holdfast" in the template is misspelled or lacks the colon, and stays as it is. ${form}`,
-      self,
-    );
-  } else if (literals.length === template.length) {
-    printWarning(`The template has no reference to a secret. ${form}`, self);
-  }
 }
 
 async function run(argv: readonly string[], options: RunOptions, self: Command): Promise<void> {
@@ -182,7 +183,7 @@ async function run(argv: readonly string[], options: RunOptions, self: Command):
       ...sources,
       inherited: { ...process.env, ...profileOfChildren(self, access.token) },
     },
-    mask: options.mask,
+    mask: options.mask ?? (process.env["HOLDFAST_MASK"] === "1" || undefined),
     watch: options.watch && {
       intervalMs: options.pollInterval * 1_000,
       stopTimeoutMs: options.stopTimeout * 1_000,

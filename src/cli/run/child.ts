@@ -18,12 +18,14 @@ import {
   signalProcess,
   survivors,
 } from "./processes.ts";
-import { openPipes, relay, type Relay } from "./relay.ts";
+import { openPipes, relay, type Relay, type Relayed } from "./relay.ts";
 import { Sentinel } from "./sentinel.ts";
 
 export interface Launch extends Invocation {
   /** What to mask in output that does not go to a terminal. */
   readonly patterns: readonly string[];
+  /** Called at the end of a masked standard output that may be data. Absent for a known log. */
+  readonly onOutput: ((relayed: Relayed) => void) | undefined;
   /** The descriptors above 2 that the wrapper inherited. */
   readonly descriptors: readonly number[];
   /** The wrapper stays, and signals all that the program starts. Otherwise it imitates `env`. */
@@ -88,7 +90,11 @@ export class Child {
     const detached = isSupervised && ![0, 1, 2].some(isatty);
     const sentinel = await Sentinel.start({ signals: forwarded, descriptors, detached });
     keepOutputBlocking();
-    const { stdio, pipes } = streamsFor(masked, descriptors);
+    // One pipe for both keeps the order of the lines after 2>&1. Such an output is a log.
+    const isMerged = masked.length === 2 && isSameFile(1, 2);
+    const onOutput = isMerged ? undefined : launch.onOutput;
+    const pipes = openPipes(isMerged ? 1 : masked.length);
+    const stdio = streamsFor(masked, pipes, descriptors);
     const [program = "", ...args] = invocation.argv;
     try {
       const child = spawn(program, args, { env: invocation.environment, stdio, detached });
@@ -97,7 +103,8 @@ export class Child {
       const relays = masked.flatMap((target, at) => {
         const fd = pipes[at]?.read;
         const source = fd === undefined ? child.stdio[target] : new Socket({ fd, writable: false });
-        return source instanceof Socket ? [{ source, target, patterns }] : [];
+        const onEnd = target === 1 ? onOutput : undefined;
+        return source instanceof Socket ? [{ source, target, patterns, onEnd }] : [];
       });
       return new Child(child, { relays, sentinel, hasOwnGroup: detached });
     } catch (error) {
@@ -170,18 +177,16 @@ export class Child {
   }
 }
 
+/** A single pipe serves all the masked streams. */
 function streamsFor(
   masked: readonly number[],
+  pipes: ReturnType<typeof openPipes>,
   descriptors: readonly number[],
-): { stdio: (IOType | number)[]; pipes: ReturnType<typeof openPipes> } {
-  // One pipe for both keeps the order of the lines after 2>&1.
-  const isMerged = masked.length === 2 && isSameFile(1, 2);
-  const pipes = openPipes(isMerged ? 1 : masked.length);
-  const stdio = Array.from({ length: Math.max(2, ...descriptors) + 1 }, (_, fd) => {
-    if (masked.includes(fd)) return pipes[isMerged ? 0 : masked.indexOf(fd)]?.write ?? "pipe";
+): (IOType | number)[] {
+  return Array.from({ length: Math.max(2, ...descriptors) + 1 }, (_, fd) => {
+    if (masked.includes(fd)) return (pipes[masked.indexOf(fd)] ?? pipes[0])?.write ?? "pipe";
     return fd <= 2 || descriptors.includes(fd) ? fd : "ignore";
   });
-  return { stdio, pipes };
 }
 
 function isSameFile(one: number, other: number): boolean {

@@ -40,7 +40,8 @@ const hashBits = 24;
  * decides the others.
  */
 export class Masker {
-  hasMasked = false;
+  /** The patterns that it has replaced. */
+  readonly matched = new Set<string>();
   /** Sorted. */
   readonly #patterns: readonly string[];
   /** For each pattern, the index of the longest other one that it starts with, or -1. */
@@ -103,7 +104,7 @@ export class Masker {
       const match = this.#patterns[this.#longestPrefix(rest, above - 1)];
       if (rest.length < maxHeld && this.#patterns[above]?.startsWith(rest) === true) safe = at;
       else if (match !== undefined) {
-        this.hasMasked = true;
+        this.matched.add(match);
         passUpTo(at);
         covered = Math.max(covered, at + match.length);
       }

@@ -2,7 +2,7 @@
 // the wrapper has exited; a process of its own then takes the pipe over (relay-main.ts).
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { constants, fstatSync, mkdtempSync, openSync, rmSync, write } from "node:fs";
+import { constants, mkdtempSync, openSync, rmSync, write } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
@@ -12,7 +12,6 @@ import { promisify } from "node:util";
 import { serialize } from "node:v8";
 import { asNodeJs } from "../../base/executable.ts";
 import { compiledProgram } from "../../base/package-folder.ts";
-import { printErr } from "../../base/terminal.ts";
 import { readFailure } from "../../base/text-file.ts";
 import { Masker, type MaskerState } from "./masking.ts";
 
@@ -23,6 +22,15 @@ export interface Relay {
   readonly patterns: readonly string[];
   /** That of the relay which it takes over from. */
   readonly state?: MaskerState;
+  /** Present if the output may be data. It is called however the relay ends. */
+  readonly onEnd?: ((relayed: Relayed) => void) | undefined;
+}
+
+export interface Relayed {
+  /** The patterns that were replaced. */
+  readonly matched: ReadonlySet<string>;
+  /** The output goes on in relay-main.ts, where no exit code can report a replacement. */
+  readonly isHandedOver: boolean;
 }
 
 /** The standard input of relay-main.ts. Its descriptor 3 is the source. */
@@ -36,6 +44,8 @@ export interface Handover {
  * holds at most 1 MiB.
  */
 const afterExit = { idleTicks: 4, bytes: 2 * 1024 * 1024 };
+/** For data, a handover fails the run, so a process that is just finishing gets two seconds. */
+const idleTicksOfData = 80;
 const tickMs = 25;
 
 /**
@@ -43,10 +53,12 @@ const tickMs = 25;
  * Resolves to the code of any other failure.
  */
 export async function relay(
-  { source, target, patterns, state }: Relay,
+  { source, target, patterns, state, onEnd }: Relay,
   exit: Promise<unknown>,
 ): Promise<string | undefined> {
   const left = { ...afterExit, isCounting: false };
+  if (onEnd !== undefined) left.idleTicks = idleTicksOfData;
+  let isHandedOver = false;
   let wake = (): void => undefined;
   // Building one takes milliseconds, which a stream that stays silent need not spend.
   let masker = state && new Masker(patterns, state);
@@ -74,6 +86,7 @@ export async function relay(
           source,
           target,
         );
+        isHandedOver = true;
         return undefined;
       }
       if (left.isCounting) left.bytes -= chunk.length;
@@ -82,22 +95,14 @@ export async function relay(
       else await writeAll(target, (masker ??= new Masker(patterns)).push(chunk));
     }
     if (masker !== undefined) await writeAll(target, masker.end());
-    // In a log that is expected, but a file may be a build's output.
-    if (masker?.hasMasked === true && isOwnFile(target)) {
-      printErr("holdfast: Values were masked in the output. If it is data, use --no-mask.\n");
-    }
     return undefined;
   } catch (error) {
     return readFailure(error) === "EPIPE" ? undefined : readFailure(error);
   } finally {
     clearInterval(timer);
     source.destroy();
+    onEnd?.({ matched: masker?.matched ?? new Set(), isHandedOver });
   }
-}
-
-/** Standard output is a file, and standard error goes elsewhere. */
-function isOwnFile(target: number): boolean {
-  return target === 1 && fstatSync(1).isFile() && fstatSync(1).ino !== fstatSync(2).ino;
 }
 
 /** Detached, so that only the end of the pipe ends it. */

@@ -20,6 +20,7 @@ import { buildEnvironment, type Sources } from "./environment.ts";
 import { Listing } from "./listing.ts";
 import { patternsFor } from "./masking.ts";
 import type { OfflineCopy } from "./offline.ts";
+import { OutputCheck } from "./output-check.ts";
 import { dieOf } from "./processes.ts";
 import { removeAbandonedFiles, ValueFiles } from "./value-files.ts";
 import { SeenVersions } from "../../client/steady-source.ts";
@@ -28,7 +29,8 @@ export interface RunPlan {
   readonly argv: readonly string[];
   readonly sources: Sources;
   readonly copy: OfflineCopy | undefined;
-  readonly mask: boolean;
+  /** True for a log and false for data. Undefined if the caller has not said which it is. */
+  readonly mask: boolean | undefined;
   /** The descriptors above 2 that the wrapper inherited. */
   readonly descriptors: readonly number[];
   /** Present with --watch. */
@@ -41,12 +43,17 @@ export async function supervise(client: HoldfastClient, plan: RunPlan): Promise<
   const files = new ValueFiles();
   // An uncaught exception skips `finally`, and a death by signal skips this event.
   process.once("exit", files.remove);
-  const ending = await new Supervisor(client, plan, files).run().finally(files.remove);
+  const supervisor = new Supervisor(client, plan, files);
+  const ending = await supervisor.run().finally(files.remove);
+  const problem = supervisor.output.findProblem();
+  if (problem !== undefined) printErr(`holdfast: ${problem}\n`);
   if (typeof ending === "string") dieOf(ending);
   if (ending !== 0) throw new SilentExit(ending);
+  if (problem !== undefined) throw new SilentExit(1);
 }
 
 class Supervisor {
+  readonly output = new OutputCheck();
   readonly #client: HoldfastClient;
   readonly #plan: RunPlan;
   readonly #files: ValueFiles;
@@ -154,10 +161,12 @@ class Supervisor {
         `${notice} With --watch, the program is restarted in time if there is a new one.`,
       );
     }
-    const patterns = mask ? patternsFor(resolver.revealed) : [];
+    const patterns = mask === false ? [] : patternsFor(resolver.revealed);
+    const onOutput =
+      mask === undefined ? this.output.recorder(resolver.revealed, environment) : undefined;
     // The kernel does not let a signal without a handler end PID 1, so the program must not be it.
     const isSupervised = watch !== undefined || process.pid === 1;
-    return { argv, environment, patterns, descriptors, isSupervised };
+    return { argv, environment, patterns, onOutput, descriptors, isSupervised };
   }
 
   /** Waits for a complete environment that differs. Undefined if the program ends first. */

@@ -5,7 +5,7 @@ type Word = string | number;
 export interface CommandTable {
   "setup": [[Word?], "like", "force" | "protect" | "noProtect" | "dryRun" | "yes"];
   "import": [[Word?], "into" | "prefix" | "nested" | "plain" | "kmsKey" | "reason" | "environment" | "format" | "dialect" | "existing" | "rate", "currentOnly" | "noPolicies" | "force" | "propose" | "skipInvalid" | "dryRun" | "yes"];
-  "run": [[...Word[]], "environment" | "project" | "from" | "fromPrefix" | "env" | "envFile" | "fromFile" | "set" | "overrides" | "overridesIfExists" | "dialect" | "file" | "pollInterval" | "stopTimeout", "noProject" | "resolveInherited" | "upcase" | "noMask" | "offline" | "watch"];
+  "run": [[...Word[]], "environment" | "project" | "from" | "fromPrefix" | "env" | "envFile" | "fromFile" | "set" | "overrides" | "overridesIfExists" | "dialect" | "file" | "pollInterval" | "stopTimeout", "noProject" | "resolveInherited" | "upcase" | "mask" | "noMask" | "offline" | "watch"];
   "list": [[], "environment" | "at", "showValues"];
   "get": [[Word?], "environment", never];
   "set": [[...Word[]], "note" | "expires" | "existing" | "environment" | "reason", "plain" | "generate" | "keepValue" | "force" | "propose" | "dryRun" | "yes"];

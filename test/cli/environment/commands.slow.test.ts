@@ -234,7 +234,7 @@ describe("an environment on the command line", () => {
     assert.match(await reader.ok("list"), /^A +\*+ +APP\/dev\/A\n[^]*PORT +1 +APP\/dev\/PORT\n$/);
     await until("the setting's read is audited", async () => (await reads()).length > 0);
     assert.deepEqual(await reads(), ["PORT"]);
-    assert.equal(await reader.ok(["run", "sh", "-c", "echo $A $PORT"]), "***** 1\n");
+    assert.equal(await reader.ok(["run", "--mask", "sh", "-c", "echo $A $PORT"]), "***** 1\n");
 
     await until("the reads are audited", async () => (await reads()).length === 5);
     assert.equal((await auditOf(admin, "rae", { action: "GetEnvironment" })).length, 2);
@@ -369,9 +369,9 @@ describe("an environment on the command line", () => {
 
     await using shell = new Background(["sh", "-c", line], space.environment, space.root);
 
-    assert.equal(await shell.ending, 0);
+    assert.equal(await shell.ending, 1);
     assert.equal(readFileSync(join(space.root, "out"), "utf8"), "*****\nvisible\n");
-    assert.match(shell.stderr, /Values were masked.*--no-mask/);
+    assert.match(shell.stderr, /the value of A in .*--no-mask/);
   });
 
   it("treats a credential as a secret, however it gets under an automatic mark", async () => {
@@ -387,7 +387,7 @@ describe("an environment on the command line", () => {
     await node.client.putSecretValue({ secretId: `${space.app}/dev/PUT`, secretString: url });
 
     const lines = ["list", "diff dev prod", "promote dev prod --yes", "list -e prod"];
-    for (const line of [...lines, "run printenv BACK PUT"]) {
+    for (const line of [...lines, "run --mask printenv BACK PUT"]) {
       assert.doesNotMatch(await space.ok(line), /Passw0rd/, line);
     }
     await space.ok("set PORT=3000");

@@ -229,8 +229,8 @@ describe("a defined environment on the command line", () => {
 
     assert.match(await admin.ok("__complete", { stdin: "holdfast list -e st" }), /^staging\t/m);
     await admin.fails("set -e stagign A=1", /Did you mean staging\?.*is not defined/);
-    const { stderr } = await admin.type("run -e prod --env=staging true -e other");
-    assert.match(stderr, /Only the last -e counts, so this ignores prod\./);
+    await admin.fails("run -e prod --env=staging true", /-e was given twice/);
+    assert.equal(await admin.ok("run -e staging echo one -e other"), "one -e other\n");
   });
 
   it("has the hook look for the values that it inherits from another application", async () => {

@@ -204,7 +204,7 @@ describe("run, offline", () => {
     const bytes = readFileSync(file);
     assert.doesNotMatch(bytes.toString("latin1"), /hunter2|PASSWORD|shared/);
     assert.equal(statSync(file).mode & 0o777, 0o600);
-    assert.doesNotMatch(await space.ok("run --offline -- printenv PASSWORD"), /hunter2/);
+    assert.doesNotMatch(await space.ok("run --offline --mask -- printenv PASSWORD"), /hunter2/);
 
     const other = await space.as("eve", "read APP/");
     other.environment["HOLDFAST_ENDPOINT"] = space.environment["HOLDFAST_ENDPOINT"] ?? "";

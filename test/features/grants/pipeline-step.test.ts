@@ -75,6 +75,8 @@ describe("the workflow of a service token", () => {
     const { env, steps } = workflowFor({}, { installer: undefined }).jobs.deploy;
 
     assert.deepEqual(env, { HOLDFAST_ENDPOINT: "127.0.0.1:7400" });
-    assert.deepEqual(steps.slice(1), [{ run: "holdfast run -e shop/prod/ -- ./deploy.sh" }]);
+    assert.deepEqual(steps.slice(1), [
+      { run: "HOLDFAST_MASK=1 holdfast run -e shop/prod/ -- ./deploy.sh" },
+    ]);
   });
 });

@@ -34,7 +34,7 @@ export function findPlatform({ provider, subject = "" }: Trust): Platform | unde
 
 /** The pipeline must set HOLDFAST_TOKEN. The command `npm start` stands for the application. */
 export function toHoldfastStep(server: Server, folder: string): string {
-  const run = commandLine("run", "npm", "start", { environment: folder });
+  const run = formatRun(folder, "npm", "start");
   return [...prepareShell(server), run].join("\n");
 }
 
@@ -69,7 +69,7 @@ export function toGitHubWorkflow(server: Server, folder: string, trust?: Trust):
     "    steps:",
     "      - uses: actions/checkout@v7",
     ...formatScript("      - run:", setUp),
-    ...formatScript("      - run:", [commandLine("run", "./deploy.sh", { environment: folder })]),
+    ...formatScript("      - run:", [formatRun(folder, "./deploy.sh")]),
     ...(trust ? [] : ['        env: { HOLDFAST_TOKEN: "${{ secrets.HOLDFAST_TOKEN }}" }']),
   ].join("\n");
 }
@@ -86,13 +86,21 @@ function chooseTrigger(subject: string | undefined): string {
 export function toGitLabJob(server: Server, folder: string, trust?: Trust): string {
   const { audience = defaultAudience, subject } = trust ?? {};
   const ref = findName(subject, ":ref:")?.replaceAll('"', "") ?? "main";
-  const run = commandLine("run", "./deploy.sh", { environment: folder });
+  const run = formatRun(folder, "./deploy.sh");
   return [
     "deploy:",
     `  rules: [{ if: $CI_COMMIT_REF_NAME == "${ref}" }]`,
     ...(trust ? [`  id_tokens: { HOLDFAST_TOKEN: { aud: ${formatScalar(audience)} } }`] : []),
     ...formatScript("  script:", [...prepareShell(server), run]),
   ].join("\n");
+}
+
+/**
+ * A runner gives the program two pipes, which `run` cannot tell from those of a dump. The variable
+ * is set for this command alone, so that a later line which does write data still fails.
+ */
+function formatRun(folder: string, ...program: string[]): string {
+  return `HOLDFAST_MASK=1 ${commandLine("run", ...program, { environment: folder })}`;
 }
 
 /** A shell gets nothing from the installer, which is its child, so it sets its own variables. */
