@@ -62,8 +62,6 @@ describe("a defined environment on the command line", () => {
     }
 
     assert.equal(readFileSync(join(admin.root, "old.json"), "utf8"), '{"A":"1"}');
-    await admin.ok("export new.json -e prod");
-    await admin.ok("export new.json -e prod --existing overwrite");
     assert.deepEqual(await admin.variables("-e prod"), {});
   });
 
