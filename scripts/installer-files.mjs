@@ -40,7 +40,9 @@ export function writeInstallerFiles() {
     ...copied.map((path) => toEntry(path, readFileSync(path))),
     ...nodePrograms.map((path) => toEntry(path, withoutNode)),
   ];
-  writeFileSync("dist/holdfast-cli.tar.gz", gzipSync(createTar(files)));
+  // An archive ends with two empty blocks, but the library only fills up its last record of 20.
+  const archive = Buffer.concat([createTar(files), Buffer.alloc(20 * 512)]);
+  writeFileSync("dist/holdfast-cli.tar.gz", gzipSync(archive));
 }
 
 /** @param {string} folder */
