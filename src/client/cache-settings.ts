@@ -6,11 +6,11 @@ export interface CacheOptions {
   readonly maxEntries?: number;
   /** The most bytes of values and metadata to cache. Default: 16 MiB. */
   readonly maxBytes?: number;
-  /** How long a value is fresh, less up to 10% of jitter. Default: 5 minutes. */
+  /** The age, less up to 10% of jitter, at which a value expires. Default: 5 minutes. */
   readonly ttlMs?: number;
   /**
-   * Read a value again after this long, even within its TTL. A watch reports no changes to
-   * permissions, so this bounds how long a denied caller keeps a value. Default: the TTL alone.
+   * A `get` reads an older value again, even within its TTL. A watch reports no changes to
+   * permissions, so this bounds how long a denied caller keeps a value. Default: 5 seconds.
    */
   readonly revalidateMs?: number;
   /** The age of the oldest value to return while no node responds. Default: 1 day. */
@@ -57,7 +57,7 @@ const defaults = {
   maxEntries: 1_024,
   maxBytes: 16 * 1024 * 1024,
   ttlMs: 5 * minuteMs,
-  revalidateMs: Number.MAX_SAFE_INTEGER,
+  revalidateMs: 5_000,
   maxStaleMs: 24 * 60 * minuteMs,
   negativeTtlMs: 5_000,
   authRefreshMs: 5_000,

@@ -24,6 +24,8 @@ export interface Reading {
   changes: number;
   /** The sources that changed during the request. Only its response says which of them matter. */
   readonly changedSources: Set<string>;
+  /** Callers have stopped waiting for it, and take the cached value. */
+  isSlow?: true;
 }
 
 export interface FoundValue {
@@ -56,6 +58,10 @@ export class Readings {
 
   has(key: string): boolean {
     return this.#underWay.has(key);
+  }
+
+  find(key: string): Reading | undefined {
+    return this.#underWay.get(key);
   }
 
   /** Waits for the read in flight for `key`, and starts one if there is none. */

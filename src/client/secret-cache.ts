@@ -1,5 +1,6 @@
 // An in-process cache of secrets. Concurrent callers share one read. A value is refreshed when it
 // changes or expires, and is returned stale, with its age, while no node of the region responds.
+// A value that is a few seconds old is read again before it is returned, which notices a denial.
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
 import { backoffMs } from "../base/backoff.ts";
@@ -56,6 +57,8 @@ const realWorld: CacheWorld = {
 };
 
 const retryBackoff = { firstMs: 1_000, mostMs: 60_000 };
+/** How long callers wait for a read that will probably only confirm their value, or fail. */
+const slowReadMs = 1_000;
 /** Jitter, as a fraction of the TTL, so that caches filled together do not refresh together. */
 const randomPart = 0.1;
 
@@ -146,6 +149,13 @@ export class SecretCache implements Disposable {
       if (now >= entry.retryAt) this.#readings.begin(key, request, "expired");
       return this.#handOutStale(entry.asked, entry.value);
     }
+    const reading = this.#readings.find(key);
+    if (this.#mayServeIfSlow(entry)) {
+      if (reading?.isSlow === true) return this.#handOutStale(entry.asked, entry.value);
+      if (reading === undefined) {
+        void this.#limitWait(this.#readings.begin(key, request, "expired"));
+      }
+    }
     return await this.#readings.join(key, request, "expired");
   }
 
@@ -214,6 +224,26 @@ export class SecretCache implements Disposable {
 
   [inspect.custom](): string {
     return `SecretCache { entries: ${this.size}, bytes: ${this.bytes} }`;
+  }
+
+  /** Without this, an outage would hold callers for the client's deadline every few seconds. */
+  async #limitWait(reading: Reading): Promise<void> {
+    await this.#world.wait(slowReadMs, this.#closing.signal);
+    const entry = this.#store.find(reading.key);
+    if (this.#readings.find(reading.key) !== reading || entry?.value === undefined) return;
+    if (!this.#mayServeIfSlow(entry)) return;
+    reading.isSlow = true;
+    for (const waiter of reading.waiters.splice(0)) {
+      if (waiter.cause === "expired") waiter.resolve(this.#handOutStale(entry.asked, entry.value));
+      else reading.waiters.push(waiter);
+    }
+  }
+
+  /** Whether the value is within its TTL and has not changed, or its last read found an outage. */
+  #mayServeIfSlow({ value, expiresAt, failures }: Entry): boolean {
+    if (value === undefined || !this.#isUsable(value)) return false;
+    const isCurrent = expiresAt > -Infinity && this.#now() - value.readAt < this.#settings.ttlMs;
+    return isCurrent || failures > 0;
   }
 
   /** Throws the cached error, unless it has expired. */

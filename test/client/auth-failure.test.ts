@@ -103,7 +103,7 @@ describe("SecretCache", () => {
     });
 
     it("does not hammer the region with a password that is simply wrong", async () => {
-      using bench = openCache();
+      using bench = openCache({ revalidateMs: 60_000 });
       bench.region.put("db", "v1");
       bench.region.put("other", "v1");
       const { use } = target("another");

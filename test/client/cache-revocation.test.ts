@@ -11,7 +11,7 @@ import {
 } from "./scripted-region.ts";
 
 async function filledCache(): Promise<CacheBench> {
-  const bench = openCache({ revalidateMs: 5_000, negativeTtlMs: 0 });
+  const bench = openCache({ negativeTtlMs: 0 });
   for (const name of ["db", "mail"]) bench.region.put(name, "v1");
   for (const id of ["db", arnOf("db"), "mail"]) await bench.cache.get(id);
   return bench;
@@ -30,7 +30,7 @@ describe("SecretCache, after access ends", () => {
     ["access_denied", ["mail"]],
     ["unrecognized_client", []],
   ] as const) {
-    it(`learns of ${code} within revalidateMs, and drops all that it affects`, async () => {
+    it(`learns of ${code} within five seconds, and drops all that it affects`, async () => {
       using bench = await filledCache();
       bench.region.set("db", refused(code));
       bench.clock.advance(5_000);
@@ -39,6 +39,48 @@ describe("SecretCache, after access ends", () => {
       assert.deepEqual(await servedInOutage(bench), left);
     });
   }
+
+  it("reads once in five seconds however often it is asked, and never while idle", async () => {
+    using bench = await filledCache();
+    bench.region.asked.length = 0;
+
+    for (let tenths = 0; tenths < 100; tenths += 1) {
+      bench.clock.advance(100);
+      await Promise.all([bench.cache.get("db"), bench.cache.get("db")]);
+    }
+
+    assert.deepEqual(bench.region.asked, ["db", "db"]);
+  });
+
+  it("holds callers for a second if the region is slow, and obeys its late denial", async () => {
+    using bench = await filledCache();
+    bench.region.set("db", refused("access_denied"));
+    bench.region.hold();
+    bench.clock.advance(5_000);
+
+    assert.equal((await bench.cache.get("db")).isStale, true);
+    assert.equal((await bench.cache.get("db")).isStale, true);
+    assert.deepEqual(bench.waits, [1_000]);
+    bench.region.release();
+    await settled();
+
+    assert.deepEqual(await servedInOutage(bench), ["mail"]);
+  });
+
+  it("waits for a slow region if the value has changed, or is older than its TTL", async () => {
+    using bench = await filledCache();
+    bench.region.hold();
+    bench.cache.invalidate("db");
+    const changed = bench.cache.get("db");
+    await settled();
+    bench.clock.advance(5 * 60_000);
+    const expired = bench.cache.get("mail");
+    await settled();
+
+    bench.region.release();
+
+    assert.deepEqual([(await changed).isStale, (await expired).isStale], [false, false]);
+  });
 
   it("drops everything when the watch is told that the token is revoked", async () => {
     using bench = await filledCache();

@@ -34,7 +34,8 @@ async function application(name: string) {
 async function watchingCache(source: SecretSource) {
   const events: CacheEvent[] = [];
   const onEvent = (event: CacheEvent) => void events.push(event);
-  const cache = new SecretCache(source, { ttlMs: 3_600_000, negativeTtlMs: 3_600_000, onEvent });
+  const times = { ttlMs: 3_600_000, revalidateMs: 3_600_000, negativeTtlMs: 3_600_000 };
+  const cache = new SecretCache(source, { ...times, onEvent });
   const url = (id: string) =>
     cache.get(id).then(({ secretString = "" }) => /"URL":"(.*?)"/.exec(secretString)?.[1], codeOf);
   await url("shop/nothing");

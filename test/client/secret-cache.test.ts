@@ -80,9 +80,9 @@ describe("SecretCache", () => {
   });
 
   const lives: [draw: number, lifeMs: number][] = [
-    [0, 5 * minuteMs],
-    [0.5, 4.75 * minuteMs],
-    [0.999, 4.5005 * minuteMs],
+    [0, 5_000],
+    [0.5, 4_750],
+    [0.999, 4_501],
   ];
   for (const [draw, lifeMs] of lives) {
     it(`reads a value again after ${lifeMs} ms, by the draw ${draw}`, async () => {
@@ -92,13 +92,13 @@ describe("SecretCache", () => {
       await cache.get("db");
       region.put("db", "v2");
 
-      clock.advance(Math.floor(lifeMs) - 1);
+      clock.advance(lifeMs - 1);
       const before = await cache.get("db");
       clock.advance(1);
       const after = await cache.get("db");
 
       assert.deepEqual([before.versionId, after.versionId], ["v1", "v2"]);
-      assert.equal(before.ageMs, Math.floor(lifeMs) - 1);
+      assert.equal(before.ageMs, lifeMs - 1);
       assert.equal(after.ageMs, 0);
     });
   }
