@@ -6,13 +6,14 @@ import { isSameSecret } from "../base/same-secret.ts";
 import type { CachedSecret } from "../client/cached-secret.ts";
 import { HoldfastError } from "../client/call-errors.ts";
 import { roleArnPattern, type ServiceConfig } from "./config.ts";
-import { RoleDenied, TooManyRoles, type Identities } from "./identities.ts";
+import { RoleDenied, TooManyRoles } from "./identities.ts";
+import type { SecretRequest, ServedSecrets } from "./served-secrets.ts";
 
 export interface ApiDeps {
   readonly config: ServiceConfig;
   /** The token that clients present, which protects against server-side request forgery. */
   readonly ssrfToken: () => string;
-  readonly identities: Identities;
+  readonly served: ServedSecrets;
   /** Why the agent cannot serve; undefined if it can. */
   readonly unreadiness: () => Promise<string | undefined>;
   readonly log: Logger;
@@ -30,11 +31,7 @@ export interface Connection {
   readonly kind: "tcp" | "unix";
 }
 
-interface Query {
-  readonly secretId: string;
-  readonly versionId: string | undefined;
-  readonly versionStage: string | undefined;
-  readonly roleArn: string | undefined;
+interface Query extends SecretRequest {
   readonly refreshNow: boolean;
 }
 
@@ -110,10 +107,9 @@ async function route(path: string, parameters: URLSearchParams, deps: ApiDeps): 
 }
 
 async function serve(query: Query, deps: ApiDeps): Promise<Reply> {
-  const { secretId, versionId, versionStage, roleArn, refreshNow } = query;
-  const { cache } = await deps.identities.for(roleArn);
+  const { roleArn, refreshNow } = query;
   const isFresh = refreshNow || deps.config.cache.ttl_seconds === 0;
-  using secret = await cache[isFresh ? "refresh" : "get"](secretId, { versionId, versionStage });
+  using secret = await deps.served.read(query, isFresh ? "refresh" : "get");
   deps.log.debug({ secret: secret.name, roleArn, stale: secret.isStale }, "Served a secret");
   return secretReply(secret);
 }

@@ -6,11 +6,13 @@ import { HoldfastError, isOutage } from "../client/call-errors.ts";
 import { leaseService } from "../contract/leases.ts";
 import type { ServiceConfig } from "./config.ts";
 import { TooManyRoles, type Identities, type Identity } from "./identities.ts";
+import type { ServedSecrets } from "./served-secrets.ts";
 import { pagesOf } from "../contract/pages.ts";
 
 interface PrefetchDeps {
   readonly config: ServiceConfig;
   readonly identities: Identities;
+  readonly served: ServedSecrets;
   readonly log: Logger;
 }
 
@@ -43,7 +45,7 @@ export async function prefetch(deps: PrefetchDeps, signal: AbortSignal): Promise
 
 async function prefetchAs(
   role: string | undefined,
-  { config, identities, log }: PrefetchDeps,
+  { config, identities, served, log }: PrefetchDeps,
 ): Promise<void> {
   const { secrets, filter_tags: tags, cache_buffer_ratio: ratio } = config.prefetch;
   const limit = Math.max(Math.floor(config.cache.cache_size * ratio), 1);
@@ -56,7 +58,7 @@ async function prefetchAs(
   }
   if (ids.size > limit) log.warn({ role, limit }, "Prefetching only as many secrets as fit");
   const read = async (secretId: string): Promise<void> => {
-    (await identity.cache.get(secretId)).dispose();
+    (await served.read({ secretId, roleArn: role })).dispose();
   };
   const [first] = ids;
   if (first === undefined) return;

@@ -9,6 +9,7 @@ import type { AnswerNote } from "../client/client.ts";
 import { Identities, type Identity } from "./identities.ts";
 import { Listeners } from "./listeners.ts";
 import { prefetch } from "./prefetch.ts";
+import { ServedSecrets } from "./served-secrets.ts";
 import type { ServiceSettings } from "./settings.ts";
 import { describeTokenExpiry } from "../client/token-expiry.ts";
 
@@ -22,6 +23,7 @@ export class Service implements AsyncDisposable {
   readonly listeners: Listeners;
   readonly #settings: ServiceSettings;
   readonly #log: Logger;
+  readonly #served: ServedSecrets;
   readonly #upstream: Upstream;
   readonly #stopping = new AbortController();
   #isPrefetched = false;
@@ -42,15 +44,20 @@ export class Service implements AsyncDisposable {
     const { config, ssrf, options } = settings;
     const ssrfToken = follow(ssrf.token, () => ssrf.file && textIfRegular(ssrf.file)?.trim());
     const identities = new Identities({ ...options, onAnswer: logWarnings(log) }, config);
+    const served = new ServedSecrets({
+      cacheFor: async (roleArn) => (await identities.for(roleArn)).cache,
+      maxEntries: config.cache.cache_size,
+    });
     const unreadiness = async (): Promise<string | undefined> => {
       if (!this.#isPrefetched) return "prefetching";
       return areTemplatesRendered() ? this.#upstream.unreadiness() : "a template is not rendered";
     };
     this.identities = identities;
-    this.listeners = new Listeners({ config, ssrfToken, identities, unreadiness, log });
+    this.listeners = new Listeners({ config, ssrfToken, served, unreadiness, log });
     this.#settings = settings;
     this.#log = log;
-    this.#upstream = new Upstream(identities.own);
+    this.#served = served;
+    this.#upstream = new Upstream(identities.own, served);
   }
 
   /** Ignores the token if it comes from a file, because the service reloads that file itself. */
@@ -73,7 +80,7 @@ export class Service implements AsyncDisposable {
     const [identities, log, { signal }] = [this.identities, this.#log, this.#stopping];
     if (config.validate_credentials) await validateCredentials(this.#upstream, log);
     if (config.enabled) await this.listeners.listen();
-    void prefetch({ config, identities, log }, signal).then(
+    void prefetch({ config, identities, served: this.#served, log }, signal).then(
       () => (this.#isPrefetched = true),
       (error: unknown) => {
         if (!signal.aborted) throw error;
@@ -112,18 +119,21 @@ async function validateCredentials(upstream: Upstream, log: Logger): Promise<voi
 /** Whether Holdfast accepts the agent. Checked on demand, because each check is audited. */
 class Upstream {
   readonly #identity: Identity;
+  readonly #served: ServedSecrets;
   #checking: Promise<unknown> | undefined;
   #failure: HoldfastError | undefined;
   #hasChecked = false;
 
-  constructor(identity: Identity) {
+  constructor(identity: Identity, served: ServedSecrets) {
     this.#identity = identity;
+    this.#served = served;
   }
 
   async check(): Promise<HoldfastError | undefined> {
     try {
       await this.#identity.client.whoAmI();
       this.#failure = undefined;
+      await this.#served.recheck();
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       if (isUnauthenticated(error)) this.#identity.cache.clear();
@@ -135,7 +145,7 @@ class Upstream {
 
   /** During an outage, an agent that still has values to serve stays ready. */
   async unreadiness(): Promise<string | undefined> {
-    // The route needs no token, so it causes at most one call a second.
+    // The route needs no token, so it causes at most one check a second.
     if (this.#checking === undefined) {
       this.#checking = this.check().catch(() => undefined);
       void this.#checking
@@ -145,8 +155,9 @@ class Upstream {
     // A probe's usual timeout is one second. After a slow check, the previous result stands.
     await Promise.race([this.#checking, sleep(500, undefined, { ref: false })]);
     if (!this.#hasChecked) return "connecting";
-    if (this.#failure === undefined) return undefined;
     if (isUnauthenticated(this.#failure)) return "credentials rejected";
+    if (this.#served.isAnyDenied) return "access denied";
+    if (this.#failure === undefined) return undefined;
     return this.#identity.cache.hasUsableValue ? undefined : "Holdfast is unavailable";
   }
 }
