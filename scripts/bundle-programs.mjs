@@ -21,7 +21,11 @@ const bundled = "dist/bundled";
 /** Like Node.js, this keeps `import { type A } from "a"` for its side effects. */
 export const asNodeStrips = { typescript: { onlyRemoveTypeImports: true } };
 
-/** Node.js takes several milliseconds to start its loader of ES modules, which this avoids. */
+/**
+ * Node.js takes several milliseconds to start its loader of ES modules, which this avoids. The
+ * first line lacks the `--` of src/cli/main.ts, because Alpine's `env` has no -S, and a shell in
+ * between would drop variables such as `app.name`. install.sh adds it where it can.
+ */
 const commandEntry = `#!/usr/bin/env node
 require("./load.cjs").load("cli", "./cli.program.cjs").main();
 `;

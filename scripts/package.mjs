@@ -143,6 +143,9 @@ async function writeExecutable(file, paths) {
     main: "main.cjs",
     output: file,
     disableExperimentalSEAWarning: true,
+    // NODE_OPTIONS belongs to the program of `holdfast run`. "cli" would ignore it too, but takes
+    // any --node-options=… out of the arguments and applies it, even the program's own after `--`.
+    execArgvExtension: "none",
     assets: { contents: "contents", index: "index" },
   };
   writeFileSync(inWork("config.json"), JSON.stringify(config));

@@ -32,12 +32,12 @@ export function packedFiles(): PackedFiles {
  * Add these options to each `spawn` of `process.execPath` and to each `fork`. They make the
  * executable act as `node`, which takes options and then a file to run.
  *
- * A node needs V8 options that can be set neither in NODE_OPTIONS nor after the start. An
- * executable normally takes no options: Node.js repeats argv[0] in the place of the script, and
- * stops parsing there. If argv[0] is itself an option, parsing goes on. For example, the arguments
- * `--conditions=holdfast --no-memory-reducer main.js` run main.js with both options. The first one
- * has no effect, and scripts/executable-main.cjs recognizes it. Unlike a variable, it does not
- * reach the programs that the child starts. The build fails on a Node.js that parses differently.
+ * A node needs V8 options that cannot be set after the start. The executable normally takes no
+ * options, for the reason in scripts/package.mjs. Node.js repeats argv[0] in the place of the
+ * script, and stops parsing there. If argv[0] is itself an option, parsing goes on. For example,
+ * the arguments `--conditions=holdfast --no-memory-reducer main.js` run main.js with both options.
+ * The first one has no effect, and scripts/executable-main.cjs recognizes it. The build fails on a
+ * Node.js that parses differently.
  */
 export const asNodeJs: { readonly argv0?: string } = isSea()
   ? { argv0: "--conditions=holdfast" }

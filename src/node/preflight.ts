@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { accessSync, constants, mkdirSync } from "node:fs";
 import { connect, createServer, isIP, type AddressInfo, type Server } from "node:net";
+import { isSea } from "node:sea";
 import { setTimeout as pause } from "node:timers/promises";
 import { ConfigurationError } from "../base/configuration-error.ts";
 import { hostAndPort } from "../base/host-and-port.ts";
@@ -153,7 +154,9 @@ const refusedOptions = [
 /** Throws `ConfigurationError`, which names what was set and never its value. */
 export function requireSafeSettings({ execArgv, env, inspectorUrl }: ProcessSettings): void {
   if (inspectorUrl !== undefined) throw refusal("while its inspector is open");
-  const options = [...execArgv, ...(env["NODE_OPTIONS"] ?? "").split(/\s+/)];
+  // The executable ignores the variable.
+  const inherited = isSea() ? "" : (env["NODE_OPTIONS"] ?? "");
+  const options = [...execArgv, ...inherited.split(/\s+/)];
   for (const option of options) {
     const plain = option.replace(/^["']+/, "").replaceAll("_", "-");
     const refused = refusedOptions.find((each) => plain.startsWith(each));

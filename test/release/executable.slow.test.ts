@@ -118,7 +118,10 @@ describe("the executable", () => {
     };
     mkdirSync(bin);
     install();
-    const { first } = await region(machine(bin));
+    const first = machine(bin);
+    // Neither the driver's process nor its worker may read this.
+    first.environment["NODE_OPTIONS"] = "--of-another-version";
+    await region(first);
     const login = { username: "shop", password: "first" };
     await database.addUser(login);
     using client = clientOf(first);
@@ -200,6 +203,22 @@ describe("the executable", () => {
     const added = [...names(inherited)].filter((name) => !own.has(name));
     assert.deepEqual(added, ["KEPT", "HOLDFAST_PROFILE"]);
     assert.deepEqual(readdirSync(laptop.home), []);
+  });
+
+  it("leaves NODE_OPTIONS and --node-options to the program, also while it runs a node", async () => {
+    const first = machine();
+    const options = `--require=${first.home}/missing.cjs --report-on-signal --of-another-version`;
+    first.environment["NODE_OPTIONS"] = options;
+    await region(first);
+    const run = "holdfast run --env KEPT=kept --no-mask";
+    const show = `-- sh -c 'echo "$NODE_OPTIONS" "$1"' sh --node-options=--own`;
+    writeFileSync(join(first.home, "app.env"), "NODE_OPTIONS=--of-the-file\n");
+
+    const inherited = await first.output(`${run} ${show}`);
+    const fromFile = await first.output(`unset NODE_OPTIONS; ${run} --env-file app.env ${show}`);
+
+    assert.equal(inherited.trim(), `${options} --node-options=--own`);
+    assert.equal(fromFile.trim(), "--of-the-file --node-options=--own");
   });
 
   it("masks the output of a process that outlives run", async () => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { join } from "node:path";
 import { describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
 
@@ -26,6 +27,14 @@ describe("an entry point", () => {
       assert.ok(stderr.startsWith(`${tooOld} Upgrade ${process.execPath}, or `), stderr);
     });
   }
+
+  it("of the command keeps Node.js from reading the file of --env-file", () => {
+    const program = join(packageFolder(), "dist/src/cli/main.js");
+
+    const { status } = spawnSync(program, ["run", "--help", "--env-file", "missing.env"]);
+
+    assert.equal(status, 0);
+  });
 
   it("of a key program repeats no argument if there are too many", () => {
     const program = "dist/src/node/key-programs/aws-kms-main.js";

@@ -227,9 +227,13 @@ unpack_executable() {
   mv "$work/$name" "$1/holdfast" && chmod +x "$1/holdfast"
 }
 
+# Unless `--` comes first, Node.js reads the file of `run --env-file` itself, and applies its
+# NODE_OPTIONS to Holdfast. BusyBox's env cannot pass that argument.
 unpack_javascript() {
   { has tar && has gzip; } || fail "It needs tar and gzip to unpack $name."
-  tar -xzof "$work/$name" -C "$1" && ln -s dist/bundled/holdfast.cjs "$1/holdfast"
+  tar -xzof "$work/$name" -C "$1" && ln -s dist/bundled/holdfast.cjs "$1/holdfast" || return 1
+  /usr/bin/env -S 'node --version' >/dev/null 2>&1 || return 0
+  entry=$(cat "$1/holdfast") && say "#!/usr/bin/env -S node --${entry#*node}" >"$1/holdfast"
 }
 
 # Each download gets a folder of its own, so a command that is running keeps its files. Sets

@@ -221,6 +221,15 @@ describe("the installer's script", () => {
     });
   }
 
+  it("installs JavaScript that keeps Node.js from reading the file of --env-file", async () => {
+    addTool("ldd", "echo 'musl libc' >&2; false");
+    symlinkSync(process.execPath, at("tools/node"));
+
+    await install();
+
+    assert.equal((await run(".local/bin/holdfast run --help --env-file missing.env")).code, 0);
+  });
+
   it("sets the variables of a GitHub job, instead of remembering the server", async () => {
     const files = { GITHUB_PATH: at("path"), GITHUB_ENV: at("env"), RUNNER_TEMP: at("temp") };
     Object.assign(env, { GITHUB_ACTIONS: "true", ...files });
