@@ -6,6 +6,8 @@ import { SecretCache, type SecretSource } from "../client/secret-cache.ts";
 import type { WatchOptions } from "../client/watch.ts";
 import { maxEnvironmentBytes } from "../features/environments/shared/variables.ts";
 import type {
+  GetEnvironmentRequest,
+  GetEnvironmentResponse,
   GetSecretValueRequest,
   GetSecretValueResponse,
   WatchResponse,
@@ -66,6 +68,10 @@ export class Identity implements Required<SecretSource>, Disposable {
 
   getSecretValue(request: GetSecretValueRequest): Promise<GetSecretValueResponse> {
     return this.#client.getSecretValue(request);
+  }
+
+  getEnvironment(request: GetEnvironmentRequest): Promise<GetEnvironmentResponse> {
+    return this.#client.getEnvironment(request);
   }
 
   watch(options: WatchOptions): AsyncIterable<WatchResponse> {

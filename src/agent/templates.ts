@@ -9,8 +9,7 @@ import type { StagedFile } from "../base/rendered-file.ts";
 import { HoldfastError, isOutage } from "../client/call-errors.ts";
 import { ResolveError } from "../contract/references.ts";
 import { dependsOn, refreshOnChange, untilStable } from "../client/refresh-loop.ts";
-import { Resolver } from "../client/resolver.ts";
-import type { SecretSource } from "../client/secret-cache.ts";
+import { Resolver, type ReferenceSource } from "../client/resolver.ts";
 import { stageRendered } from "../client/template-file.ts";
 import { Commands } from "./commands.ts";
 import type { TemplateFile } from "./settings.ts";
@@ -56,12 +55,14 @@ export class Templates {
   }
 
   /** Resolves when `signal` has aborted and no command runs any more. */
-  async run(source: Required<SecretSource>, signal: AbortSignal): Promise<void> {
+  async run(source: Required<ReferenceSource>, signal: AbortSignal): Promise<void> {
     while (this.#files.length === 0 && !signal.aborted) {
       await sleep(intervalMs, undefined, { signal }).catch(() => undefined);
     }
     if (signal.aborted) return;
-    const refresh = (): Promise<void> => this.#refresh(this.#versions.steady(source));
+    const getEnvironment = source.getEnvironment.bind(source);
+    const steady = { ...this.#versions.steady(source), getEnvironment };
+    const refresh = (): Promise<void> => this.#refresh(steady);
     await refresh();
     await refreshOnChange(
       {
@@ -74,7 +75,7 @@ export class Templates {
     );
   }
 
-  async #refresh(source: SecretSource): Promise<void> {
+  async #refresh(source: ReferenceSource): Promise<void> {
     const failures = new Map<string, string>();
     const contents = await untilStable(
       this.#contents,
@@ -95,7 +96,7 @@ export class Templates {
 
   /** Returns undefined during an outage: a partial result could mix old and new values. */
   async #render(
-    source: SecretSource,
+    source: ReferenceSource,
     failures: Map<string, string>,
   ): Promise<Contents | undefined> {
     const contents = new Map<string, Buffer>();

@@ -29,7 +29,7 @@ describe("holdfast run in a project", () => {
       "shop/dev/app": '{"A":"dev","B":"b"}',
       "shop/staging/app": '{"a":"stage"}',
       "shared/app": '{"A":"shared","B":"shared","C":"shared"}',
-      url: "db://{{ holdfast:shop/dev/app#A }}",
+      "shop/url": "db://{{ holdfast:shop/dev/app#A }}",
       other: '{"C":"c"}',
       redirect: '{"HOLDFAST_ENDPOINT":"127.0.0.1:1"}',
       watched: '{"A":"1","B":"1"}',
@@ -144,7 +144,7 @@ describe("holdfast run in a project", () => {
   });
 
   it("carries an override into the values that refer to its secret", async () => {
-    const flags = "--no-mask --from shop/dev/app --env C=url";
+    const flags = "--no-mask --from shop/dev/app --env C=shop/url";
 
     assert.equal((await run(flags)).stdout, "dev,b,db://dev\n");
     assert.equal((await run(`${flags} --set A=mine`)).stdout, "mine,b,db://mine\n");

@@ -5,6 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "n
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { Background, holdfast } from "./background.ts";
+import { storeAll } from "../support/defined-environment.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { TerminalSession } from "./terminal-session.ts";
 
@@ -18,7 +19,7 @@ describe("giving secrets to a program", () => {
   before(async () => {
     node = await startDevNode();
     const secrets = {
-      app: '{"USER":"alice","db-url":"pg://{{holdfast:db#password|url}}@h","PORT":5432}',
+      "web/app": '{"USER":"alice","db-url":"pg://{{holdfast:db#password|url}}@h","PORT":5432}',
       "p/api-key": "key-123456",
       "p/TF_VAR_x": "kept",
       twin: '{"db_url":"other"}',
@@ -29,6 +30,7 @@ describe("giving secrets to a program", () => {
     for (const [name, secretString] of Object.entries(secrets)) {
       await node.client.createSecret({ name, secretString });
     }
+    await storeAll(node.client, { "web/.environment": { uses: ["db"] } });
     ({ arn = "" } = await node.client.createSecret({
       name: "db",
       secretString: '{"password":"s3cret/pw"}',
@@ -70,7 +72,7 @@ describe("giving secrets to a program", () => {
 
     it("sets variables from every source, and removes Holdfast's credentials", async () => {
       writeFileSync(join(node.folder, "app.env"), `\ufeffFILE=${arn}:password::\r\nPLAIN=db\r\n`);
-      const flags = `--no-mask --from app --from-prefix p/ --env ONE=db#password --env-file app.env`;
+      const flags = `--no-mask --from web/app --from-prefix p/ --env ONE=db#password --env-file app.env`;
 
       const { stdout, stderr } = await finished(runLine(`${flags} --resolve-inherited`, "env"), {
         USER: "inherited",
@@ -104,7 +106,7 @@ describe("giving secrets to a program", () => {
 
     for (const [flags, message] of [
       ["--env A=missing", /Cannot resolve missing: .*can't find[^]*--env takes a reference/],
-      ["--from app --from twin", /Both app#db-url and twin#db_url would set db_url/],
+      ["--from web/app --from twin", /Both web\/app#db-url and twin#db_url would set db_url/],
       ["--from loader", /would set NODE_PATH.*--env 'NODE_PATH=loader#NODE_PATH'/],
       ["--from nul", /Cannot set NUL from nul: the value is binary/],
       ["--from-prefix none/", /No secret with a value has the prefix/],
@@ -331,6 +333,7 @@ describe("giving secrets to a program", () => {
     it("restarts for changes that matter, and outlasts a deleted secret", async () => {
       await node.client.createSecret({ name: "w/a", secretString: "{{holdfast:inner#k}}" });
       await node.client.createSecret({ name: "inner", secretString: '{"k":"1"}' });
+      await storeAll(node.client, { "w/.environment": { uses: ["inner"] } });
       const script = `trap 'echo stop; exit' TERM; echo "A=$A B=$B"; ${idle}; exit 3`;
       await using run = start(runLine("--watch --poll-interval 3600 --from-prefix w/", script));
       await run.prints(/A=1/);
@@ -393,7 +396,7 @@ describe("giving secrets to a program", () => {
       const folder = join(node.folder, "inject");
       mkdirSync(folder);
       const path = (name: string): string => join(folder, name);
-      writeFileSync(path("good"), "url={{ holdfast:app#db-url }}\r\n");
+      writeFileSync(path("good"), "url={{ holdfast:web/app#db-url }}\r\n");
       writeFileSync(path("bad"), "{{ holdfast:db#password }} {{ holdfast:db#nothing }}");
       writeFileSync(path("out"), "old", { mode: 0o400 });
       const inject = (source: string, out: string): ReturnType<typeof finished> =>
@@ -449,7 +452,7 @@ describe("giving secrets to a program", () => {
       finished([...holdfast, "secret", "get", ...line.split(" ")]);
 
     it("follows references, and nothing does without it", async () => {
-      const resolved = JSON.parse((await get("app --resolve --output json")).stdout) as {
+      const resolved = JSON.parse((await get("web/app --resolve --output json")).stdout) as {
         SecretString: string;
       };
 
@@ -457,8 +460,8 @@ describe("giving secrets to a program", () => {
         resolved.SecretString,
         '{"USER":"alice","db-url":"pg://s3cret%2Fpw@h","PORT":5432}',
       );
-      assert.equal((await get("app --resolve --field db-url")).stdout, "pg://s3cret%2Fpw@h");
-      assert.match((await get("app --value-only")).stdout, /\{\{holdfast:db#password\|url\}\}/);
+      assert.equal((await get("web/app --resolve --field db-url")).stdout, "pg://s3cret%2Fpw@h");
+      assert.match((await get("web/app --value-only")).stdout, /\{\{holdfast:db#password\|url\}\}/);
     });
 
     it("reports a cycle", async () => {

@@ -13,7 +13,11 @@ function regionWith(values: Readonly<Record<string, string>>): ScriptedRegion {
 }
 
 async function rendered(text: string, region: ScriptedRegion): Promise<string> {
-  return (await new Resolver(region).render(parseTemplate(text, "the test"))).toString();
+  const resolver = new Resolver({
+    getSecretValue: (request) => region.getSecretValue(request),
+    getEnvironment: () => assert.fail("A reference within its folder needs no environment"),
+  });
+  return (await resolver.render(parseTemplate(text, "the test"))).toString();
 }
 
 describe("references", () => {
@@ -87,51 +91,62 @@ describe("references", () => {
 
   it("are followed inside JSON, which stays valid and otherwise as written", async () => {
     const app =
-      '{ "id": 12345678901234567890, "user": "u", "url": "{{holdfast:app#user}}:{{holdfast:pw}}" }';
-    const region = regionWith({ app, pw: 'a"\\\n' });
+      '{ "id": 12345678901234567890, "user": "u", "url": "{{holdfast:f/app#user}}:{{holdfast:f/pw}}" }';
+    const region = regionWith({ "f/app": app, "f/pw": 'a"\\\n' });
 
     assert.equal(
-      await rendered("{{holdfast:app}} {{holdfast:app#id}}", region),
+      await rendered("{{holdfast:f/app}} {{holdfast:f/app#id}}", region),
       String.raw`{ "id": 12345678901234567890, "user": "u", "url": "u:a\"\\\n" } 12345678901234567890`,
     );
-    assert.deepEqual(region.asked, ["app", "pw"]);
+    assert.deepEqual(region.asked, ["f/app", "f/pw"]);
   });
 
   it("need permission only for what the chosen key refers to", async () => {
-    const region = regionWith({ app: '{"open":"x","closed":"{{holdfast:other}}"}' });
-    region.set("other", refused("access_denied"));
+    const region = regionWith({ "f/app": '{"open":"x","closed":"{{holdfast:f/other}}"}' });
+    region.set("f/other", refused("access_denied"));
 
-    assert.equal(await rendered("{{holdfast:app#open}}", region), "x");
-    await assert.rejects(rendered("{{holdfast:app#closed}}", region), {
+    assert.equal(await rendered("{{holdfast:f/app#open}}", region), "x");
+    await assert.rejects(rendered("{{holdfast:f/app#closed}}", region), {
       code: "access_denied",
-      message: /^Cannot resolve app#closed -> other: /,
+      message: /^Cannot resolve f\/app#closed -> f\/other: /,
     });
   });
 
   it("fail for a missing key, and for a key of what is not JSON", async () => {
-    const region = regionWith({ a: '{"k":1}', b: "text" });
+    const region = regionWith({ "f/a": '{"k":1}', "f/b": "text" });
 
-    await assert.rejects(rendered("{{holdfast:a#constructor}}", region), /no such key/);
-    await assert.rejects(rendered("{{holdfast:b#k}}", region), /not a JSON object/);
+    await assert.rejects(rendered("{{holdfast:f/a#constructor}}", region), /no such key/);
+    await assert.rejects(rendered("{{holdfast:f/b#k}}", region), /not a JSON object/);
+  });
+
+  it("reach only its own keys from a secret that is in no folder", async () => {
+    const region = regionWith({ a: '{"k":"1","own":"{{holdfast:a#k}}","other":"{{holdfast:b}}"}' });
+
+    assert.equal(await rendered("{{holdfast:a#own}}", region), "1");
+    await assert.rejects(rendered("{{holdfast:a#other}}", region), /a is in no folder/);
+    assert.ok(!region.asked.includes("b"));
   });
 
   it("name a cycle", async () => {
-    const region = regionWith({ a: "{{holdfast:b#k}}", b: '{"k":"{{holdfast:a}}"}' });
+    const region = regionWith({ "f/a": "{{holdfast:f/b#k}}", "f/b": '{"k":"{{holdfast:f/a}}"}' });
 
-    await assert.rejects(rendered("{{holdfast:a}}", region), /a -> b#k -> a: .* cycle/);
+    await assert.rejects(rendered("{{holdfast:f/a}}", region), /f\/a -> f\/b#k -> f\/a: .* cycle/);
   });
 
   it("nest 8 deep and expand to 16 MiB, and no further", async () => {
     const chain = (copies: number): ScriptedRegion => {
       const links = Array.from(
         { length: 9 },
-        (_, at) => [`s${at}`, `{{holdfast:s${at + 1}}}`.repeat(copies)] as const,
+        (_, at) => [`f/s${at}`, `{{holdfast:f/s${at + 1}}}`.repeat(copies)] as const,
       );
-      return regionWith({ ...Object.fromEntries(links), s9: "end" });
+      return regionWith({ ...Object.fromEntries(links), "f/s9": "end" });
     };
 
-    assert.equal(await rendered("{{holdfast:s1}}", chain(1)), "end");
-    await assert.rejects(rendered("{{holdfast:s1}}{{holdfast:s0}}", chain(1)), /more than 8 deep/);
-    await assert.rejects(rendered("{{holdfast:s1}}", chain(100)), /more than 16777216 bytes/);
+    assert.equal(await rendered("{{holdfast:f/s1}}", chain(1)), "end");
+    await assert.rejects(
+      rendered("{{holdfast:f/s1}}{{holdfast:f/s0}}", chain(1)),
+      /more than 8 deep/,
+    );
+    await assert.rejects(rendered("{{holdfast:f/s1}}", chain(100)), /more than 16777216 bytes/);
   });
 });

@@ -39,7 +39,10 @@ describe("an environment in two regions", () => {
     assert.match(await type(standby, "set B=2"), /^0 create/);
     assert.equal(await type(primary, "get B", alone), "0 2");
     for (const line of ["export - -e both", "run -e both true"]) {
-      assert.match(await type(standby, line), /^1 [^]*shared\/ has no variable in this region/);
+      assert.match(
+        await type(standby, line),
+        /^1 [^]*shared\/ needs a secret or a definition in this region/,
+      );
     }
 
     assert.match(await type(standby, "set -e shared/ S=2"), /^0 update/);

@@ -10,7 +10,6 @@ import { variablesOf, type Variable } from "../../features/environments/shared/v
 import { planLines } from "../changes/plan.ts";
 import { type Change } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";
-import { resolveIn } from "../run/listed-variables.ts";
 import type { Project } from "../run/project-file.ts";
 import { planFirstDefinitions } from "../../features/environments/shared/plan-definition.ts";
 import {
@@ -127,12 +126,12 @@ async function changedBy(
     return { prefix, definition: definitions.get(prefix), secrets: own };
   });
   const variables = variablesOf(folders);
-  resolveIn(folders, variables, { resolver: after.resolver, warn });
+  after.resolver.enter(folders, variables, []);
   for (const name of [...variables.keys()].filter(
     (each) => isGuardedInEnvironment(each) && !allow.includes(each),
   )) {
     warn(
-      `${name} can control a program's code or connections, so applications cannot read ${home} through the API until you allow it with ${quotedCommand("env update", home, { allow: name })}.`,
+      `${name} can control a program's code or connections, so only ${quotedCommand("run")} can deliver ${home} until you allow it with ${quotedCommand("env update", home, { allow: name })}.`,
     );
   }
   const changed: ChangedValue[] = [];

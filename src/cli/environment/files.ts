@@ -250,12 +250,11 @@ export async function exportEnvironment(
       `Check the environment with ${quotedCommand("list", { environment: environment.name })}.`,
     );
   }
-  for (const name of (at === undefined ? session.variables : fields).keys()) {
+  for (const name of fields.keys()) {
     if (isGuardedInEnvironment(name)) {
       contents.report("note", name, `it controls ${describeWhatItControls(name)}`);
     }
   }
-  for (const notice of session.resolver.expiryNotices) printWarning(notice, self);
   const name = session.home.replace(/\/$/, "");
   contents.add(secretOf(name, jsonObject(fields)));
   const ends = {
@@ -288,9 +287,9 @@ async function readFields(
   for (const gap of session.gaps()) leaveOut(environment.name, gap);
   const fields = new Map<string, string>();
   for (const [name, variable] of session.variables) {
-    const outcome = await session.outcome(variable);
-    if ("reason" in outcome) leaveOut(name, outcome.reason);
-    else fields.set(name, valueAsJson(textOf(outcome) ?? outcome));
+    const value = await session.delivery(variable);
+    if (typeof value === "string") fields.set(name, valueAsJson(value));
+    else leaveOut(name, value.reason);
   }
   return fields;
 }

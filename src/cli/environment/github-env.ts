@@ -8,7 +8,6 @@
 import { randomUUID } from "node:crypto";
 import { appendFileSync, fstatSync, statSync, truncateSync, type Stats } from "node:fs";
 import type { Command } from "commander";
-import { textOf } from "../../base/bytes.ts";
 import { printValue } from "../../base/terminal.ts";
 import { readFailure } from "../../base/text-file.ts";
 import { ResolveError } from "../../contract/references.ts";
@@ -16,10 +15,10 @@ import {
   describeWhatItControls,
   isReservedInProject,
 } from "../../features/environments/shared/guarded-names.ts";
-import { isSetting, maxEnvironmentBytes } from "../../features/environments/shared/variables.ts";
+import { isSetting } from "../../features/environments/shared/variables.ts";
 import { attempt } from "../core/attempt.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
-import { printWarning, type Output } from "../core/output.ts";
+import { type Output } from "../core/output.ts";
 import { environmentOf, labelOf } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
@@ -38,7 +37,6 @@ export async function exportToJob(requested: string | undefined, self: Command):
   if ((await printValue(commands.join(""))) === "closed") {
     throw nothingWritten("The values could not be masked", "Do not redirect the output.");
   }
-  for (const notice of session.resolver.expiryNotices) printWarning(notice, self);
   appendWhole(file, formatBlocks(values));
   const count = `${values.size} variable${values.size === 1 ? "" : "s"}`;
   return {
@@ -77,22 +75,10 @@ async function readValues(session: Session): Promise<Values> {
     throw nothingWritten(`These names are not allowed: ${problems.join("; ")}`, hint);
   }
   const values = new Map<string, string>();
-  let totalBytes = 0;
   for (const [name, variable] of session.variables) {
-    const outcome = await session.outcome(variable);
-    if ("reason" in outcome) throw nothingWritten(outcome.reason, `Correct ${name} first.`);
-    const text = textOf(outcome);
-    if (text === undefined || text.includes("\0")) {
-      throw nothingWritten(`${name} is binary`, "Store it in base64.");
-    }
-    const bytes = `${name}=`.length + outcome.length;
-    totalBytes += bytes;
-    // The runner could start no later step with more than this.
-    if (bytes > maxEnvironmentBytes.variable || totalBytes > maxEnvironmentBytes.all) {
-      const limits = `${maxEnvironmentBytes.variable} bytes, and all together ${maxEnvironmentBytes.all}`;
-      throw nothingWritten(`${name} is too long`, `A variable may have ${limits}.`);
-    }
-    values.set(name, text);
+    const value = await session.delivery(variable);
+    if (typeof value !== "string") throw nothingWritten(value.reason, `Correct ${name} first.`);
+    values.set(name, value);
   }
   return values;
 }

@@ -91,7 +91,7 @@ async function copiesOf(
     const { name, secret } = variable;
     referenceTo(variable);
     // For the server's own error, which says how to get access.
-    if (source.unreadable.has(secret.name)) await source.resolve(variable);
+    if (source.unreadable.has(secret.name)) await source.deliver(variable);
     const wish = source.inherits(name)
       ? { reason: notOwn(variable) }
       : preparePromotion(variable, source.home);

@@ -34,9 +34,6 @@ export async function openEnvironment(
     },
   );
   if (session.tokenWarning !== undefined) printWarning(session.tokenWarning, self);
-  session.onOutside = (warning) => {
-    printWarning(warning, self);
-  };
   return session;
 }
 

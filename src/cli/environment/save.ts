@@ -103,7 +103,6 @@ async function planned(
 function neededFor(session: Session, wanted: Wishes): Iterable<string> {
   const written = [...wanted.keys()].filter((name) => wanted.get(name)?.value !== undefined);
   const isChecked =
-    session.isListedByServer &&
     wanted.size <= batchLimits.changes &&
     (session.definition !== undefined || session.partial.size === 0);
   if (written.length < wanted.size && !isChecked) return session.variables.keys();
@@ -176,7 +175,7 @@ export async function save(
   self: Command,
 ): Promise<Output> {
   const isBroken = plan.steps.some(({ obstacle }) => obstacle === "reference");
-  if (session.isListedByServer && isBroken && !options.propose) {
+  if (isBroken && !options.propose) {
     // The rejection advises --force, so a dry run first names every environment that would break.
     const forced = await checkVariables(session, plan, { force: true }, self).catch(
       (error: unknown) => {

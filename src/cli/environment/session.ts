@@ -19,7 +19,8 @@ import type { ProposeOptions } from "../core/input.ts";
 import { printWarning } from "../core/output.ts";
 import { warningOf, type PartialNotice } from "../core/partial-list.ts";
 import { referenceTo } from "../../features/environments/shared/binding.ts";
-import { emptyShared, resolveIn } from "../run/listed-variables.ts";
+import { Delivery, requireAllowed } from "../../features/environments/shared/delivery.ts";
+import { findGaps } from "../run/listed-variables.ts";
 import { Listing, type ListedFolder } from "../run/listing.ts";
 import type { Environment } from "../run/project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -28,6 +29,10 @@ import { checkAll, unreadableAmong } from "../../contract/permissions.ts";
 export interface EnvironmentOptions extends ProposeOptions {
   readonly environment?: string | undefined;
   readonly force?: true;
+}
+
+interface Unresolved {
+  readonly reason: string;
 }
 
 export class Session implements Disposable {
@@ -41,11 +46,9 @@ export class Session implements Disposable {
   /** Set if the nearest region did not respond, and this one has only replicas. */
   fallback: string | undefined;
   folders: readonly ListedFolder[] = [];
-  /** Names each outside or overridden secret that a resolved value has led to. */
-  onOutside: (warning: string) => void = () => undefined;
   variables: ReadonlyMap<string, Variable> = new Map();
   readonly #listing: Listing;
-  readonly #warned = new Set<string>();
+  readonly #delivery = new Delivery();
 
   /** Reads only the secrets whose names do not say which variables they hold. */
   static async open(client: HoldfastClient, environment: Environment): Promise<Session> {
@@ -68,7 +71,8 @@ export class Session implements Disposable {
     this.client = client;
     this.environment = environment;
     this.#listing = new Listing(client);
-    this.resolver = new Resolver(this.#listing, "environment");
+    const leased = environment.needs === undefined ? "resolve" : "reject";
+    this.resolver = new Resolver(this.#listing, "environment", leased);
   }
 
   [Symbol.dispose](): void {
@@ -103,11 +107,6 @@ export class Session implements Disposable {
   inherits(name: string): boolean {
     const { prefix = this.home } = this.variables.get(name) ?? {};
     return this.definition !== undefined && prefix !== this.home;
-  }
-
-  /** Whether the server can evaluate the environment, and so check a batch against it. */
-  get isListedByServer(): boolean {
-    return this.#listing.isListedByServer;
   }
 
   get tokenWarning(): string | undefined {
@@ -187,23 +186,36 @@ export class Session implements Disposable {
   #update(folders: readonly ListedFolder[]): void {
     this.folders = folders;
     this.variables = variablesOf(folders);
-    const warn = (warning: string): void => {
-      if (this.#warned.size < this.#warned.add(warning).size) this.onOutside(warning);
-    };
-    resolveIn(folders, this.variables, { resolver: this.resolver, warn });
+    this.resolver.enter(folders, this.variables, this.#listing.used);
   }
 
-  /** As a program gets it. Rejects as the resolver does. */
-  async resolve(variable: Variable): Promise<Buffer> {
-    return this.resolver.render([referenceTo(variable)]);
+  /** As the server's read would deliver it, so call it once. Rejects as the resolver does. */
+  async deliver(variable: Variable): Promise<string> {
+    const value = await this.resolver.resolve([referenceTo(variable)]);
+    requireAllowed(variable, this.folders);
+    return this.#delivery.add(variable, value);
   }
 
-  /** The value, or why there is none. */
-  async outcome(source: Variable | Template): Promise<Buffer | { readonly reason: string }> {
+  /** What `deliver` returns, or why it fails. */
+  delivery(variable: Variable): Promise<string | Unresolved> {
+    return this.#attempt(variable, () => this.deliver(variable));
+  }
+
+  /** The resolved value, even if no program could receive it, or why there is none. */
+  outcome(source: Variable | Template): Promise<Buffer | Unresolved> {
+    return this.#attempt(source, () =>
+      this.resolver.render("secret" in source ? [referenceTo(source)] : source),
+    );
+  }
+
+  async #attempt<Value>(
+    source: Variable | Template,
+    resolve: () => Promise<Value>,
+  ): Promise<Value | Unresolved> {
     const reason = "secret" in source ? this.unreadable.get(source.secret.name) : undefined;
     if (reason !== undefined) return { reason };
     try {
-      return await ("secret" in source ? this.resolve(source) : this.resolver.render(source));
+      return await resolve();
     } catch (error) {
       return { reason: error instanceof ResolveError ? error.message : readProblem(error) };
     }
@@ -217,20 +229,9 @@ export class Session implements Disposable {
     const unknown = this.folders.flatMap(({ prefix, secrets }) =>
       secrets.filter((each) => this.unreadable.has(each.name) && isNamedByValue(prefix, each)),
     );
-    // The server loads the values of a defined environment only if no folder is missing.
-    const isWhole = this.definition !== undefined && this.environment.needs !== undefined;
-    const empty = this.folders
-      .slice(0, -1)
-      .filter(({ prefix }) => !this.partial.has(prefix))
-      .filter(({ definition, secrets }) => !isWhole && !definition && !secrets.some(hasVariables));
     return [
       ...(this.fallback === undefined ? [] : [this.fallback]),
-      ...this.partial.values(),
-      ...empty.map(({ prefix }) =>
-        this.definition
-          ? `The included folder ${prefix} needs a secret or a definition in this region.`
-          : `${emptyShared(prefix)}.`,
-      ),
+      ...findGaps(this.folders, this.environment),
       ...unknown.map(({ name }) => `You cannot read ${name}, so its variables are not known.`),
     ];
   }

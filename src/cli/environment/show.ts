@@ -10,7 +10,7 @@ import {
   formatOrigin,
   type Variable,
 } from "../../features/environments/shared/variables.ts";
-import { inFolder, type Template } from "../../contract/references.ts";
+import { inFolder, ResolveError, type Template } from "../../contract/references.ts";
 import { isInteractive } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
@@ -53,13 +53,8 @@ export async function get(
   const source = isMissing ? session.likelySourceOf(name) : undefined;
   if (source !== undefined) await session.attemptUnreadable(source);
   const Origin = own === undefined ? formatOrigin(session.require(name)) : file;
-  // A value that the caller cannot see might cover this one.
-  const isCertain = Origin.startsWith(session.home) && session.fallback === undefined;
-  if (own === undefined && !isCertain) session.warnOfGaps(self);
   if (own !== undefined) printWarning(`This value is from "${file}".`, self);
-  const value = await (own === undefined
-    ? session.resolve(session.require(name))
-    : session.resolver.render(own));
+  const value = await (own ? session.resolver.render(own) : deliverOne(session, name, self));
   for (const [used, template] of overrides) {
     if (!session.resolver.evaluator.usedOverrides.has(template)) continue;
     printWarning(`This value uses ${used} from "${file}".`, self);
@@ -71,6 +66,17 @@ export async function get(
     json: { Name: name, ...content, Origin },
     raw: Buffer.concat([value, Buffer.from(ending)]),
   };
+}
+
+async function deliverOne(session: Session, name: string, self: Command): Promise<Buffer> {
+  const { fallback, home } = session;
+  const variable = session.require(name);
+  // A secret that the caller cannot see might override any other origin.
+  const isCertain = variable.isOwn && variable.prefix === home;
+  const gap = isCertain ? undefined : session.gaps().find((each) => each !== fallback);
+  if (gap !== undefined) throw new ResolveError(gap);
+  if (fallback !== undefined) printWarning(fallback, self);
+  return Buffer.from(await session.deliver(variable));
 }
 
 export async function list(

@@ -42,10 +42,9 @@ export async function missingDefinition({
   client,
   home,
   isBareFolder,
-  isListedByServer,
   variables,
 }: Session): Promise<readonly string[]> {
-  if (!isBareFolder || !isListedByServer || variables.size > 0) return [];
+  if (!isBareFolder || variables.size > 0) return [];
   const others = await findEnvironmentFolders(client, {
     prefix: home.slice(0, home.indexOf("/") + 1),
   });

@@ -18,11 +18,20 @@ import {
   type Reference,
   type Template,
 } from "../../contract/references.ts";
-import { maxEnvironmentBytes } from "../../features/environments/shared/variables.ts";
+import { Delivery } from "../../features/environments/shared/delivery.ts";
+import {
+  maxEnvironmentBytes,
+  type Variable as StoredVariable,
+} from "../../features/environments/shared/variables.ts";
 import type { Resolver } from "../../client/resolver.ts";
 import type { KeyValue } from "../core/command.ts";
 import { overrideVariable, referenceTo } from "../../features/environments/shared/binding.ts";
-import { environmentVariables, keyVariables, type ListingDeps } from "./listed-variables.ts";
+import {
+  environmentVariables,
+  keyVariables,
+  noVariables,
+  type ListingDeps,
+} from "./listed-variables.ts";
 import type { Listing } from "./listing.ts";
 import type { Environment } from "./project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -67,6 +76,8 @@ interface Variable {
   readonly origin: string;
   /** The prefix that found its secret. */
   readonly prefix?: string;
+  /** This is present if it is a variable of the environment. */
+  readonly stored?: StoredVariable;
 }
 
 /** Rejects as the resolver does. */
@@ -83,9 +94,10 @@ export async function buildEnvironment(
   const named = [...variablesIn(sources.files), ...sources.explicit.map(explicit)].map(anchored);
   const imported = await importedVariables(sources, reader);
   const flagged = new Set([...named, ...imported].map(({ name }) => name));
+  const personal = variablesIn(sources.local).filter(({ name }) => !flagged.has(name));
   const overrides = new Map(
     [
-      ...variablesIn(sources.local).filter(({ name }) => !flagged.has(name)),
+      ...personal,
       ...variablesIn(sources.overrides),
       ...sources.values.map(({ key, value }) => ({
         name: key,
@@ -103,14 +115,19 @@ export async function buildEnvironment(
     if (chosen.get(name)?.origin !== origin) choose(chosen, variable);
   }
   const needs = { overridden: [...chosen.keys(), ...overrides.keys()] };
-  const stored = environment ? await environmentVariables({ ...environment, needs }, reader) : [];
+  const stored = environment
+    ? await environmentVariables({ ...environment, needs }, reader)
+    : new Map<string, StoredVariable>();
   for (const variable of stored.values()) {
     const { name } = variable;
     const own = chosen.get(name) ?? overrides.get(name);
     if (own !== undefined && !overrides.has(name)) overrides.set(name, own);
-    if (own === undefined) chosen.set(name, harmless(name, referenceTo(variable), sources));
+    if (own === undefined) chosen.set(name, harmless(variable, sources));
     else overrideVariable(variable, overrides.get(name)?.template ?? [], resolver);
   }
+  // Personal overrides alone do not make an empty environment one that a program can start with.
+  const isEmpty = chosen.size + stored.size + overrides.size === personal.length;
+  if (isEmpty && !sources.resolveInherited) throw noVariables(environment);
   applyOverrides(chosen, overrides, resolver);
   for (const variable of inheritedVariables(sources, chosen)) chosen.set(variable.name, variable);
   await requireSecrets(
@@ -122,11 +139,13 @@ export async function buildEnvironment(
   return render([...chosen.values()], resolver, sources);
 }
 
-function harmless(name: string, reference: Reference, { environment }: Sources): Variable {
+function harmless(stored: StoredVariable, { environment }: Sources): Variable {
+  const { name } = stored;
+  const reference = referenceTo(stored);
   const origin = nameOf(reference);
   const allowed = environment?.project?.allow;
   if (!isGuardedInEnvironment(name) || allowed?.includes(name) === true) {
-    return { name, template: [reference], origin };
+    return { name, template: [reference], origin, stored };
   }
   const inProject = allowed ? `list it under "allow" in the project file, or ` : "";
   const removal = quotedCommand("unset", name, { environment: environment?.name });
@@ -228,8 +247,10 @@ async function render(
   for (const { template } of variables) resolver.prefetch(template);
   const entries: [string, string][] = [];
   let total = 0;
-  for (const { name, template, origin } of variables) {
-    const value = await resolver.render(template);
+  const delivery = new Delivery();
+  for (const { name, template, origin, stored } of variables) {
+    const content = await resolver.resolve(template);
+    const value = Buffer.from(stored ? delivery.add(stored, content) : content);
     if (asFiles.includes(name)) {
       entries.push([name, value.toString("base64")]);
       continue;

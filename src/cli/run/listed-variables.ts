@@ -1,24 +1,19 @@
 // The variables that `holdfast run` takes from an environment, from --from and from --from-prefix.
 import type { Resolver } from "../../client/resolver.ts";
-import {
-  bindingOf,
-  mayReferOutside,
-  winnersOf,
-} from "../../features/environments/shared/binding.ts";
+import { describeMissingFolders } from "../../features/environments/shared/delivery.ts";
 import {
   hasVariables,
   identifier,
-  isNamedByValue,
-  formatOrigin,
+  hasUnreadVariables,
   originsIn,
   variablesOf,
   type Folder,
   type FolderSecret,
   type Variable,
 } from "../../features/environments/shared/variables.ts";
-import { nameOf, ResolveError, type Reference } from "../../contract/references.ts";
+import { ResolveError, type Reference } from "../../contract/references.ts";
 import { partialListNotice, siblingWarning, warningOf } from "../core/partial-list.ts";
-import type { Listing } from "./listing.ts";
+import type { ListedFolder, Listing } from "./listing.ts";
 import type { Environment } from "./project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -28,11 +23,9 @@ export interface ListingDeps {
   readonly warn: (warning: string) => void;
 }
 
-const coveringRisk =
-  " The program may get an earlier folder's value in place of one that you cannot see.";
-
 export const setupAdvice = `To have environments inherit instead, convert the project with ${quotedCommand("setup", "APPLICATION")}.`;
 
+/** Throws `ResolveError` if the server's read would not deliver the whole environment. */
 export async function environmentVariables(
   environment: Environment,
   reader: ListingDeps,
@@ -40,79 +33,53 @@ export async function environmentVariables(
   const { listing, resolver, warn } = reader;
   const loaded = await listing.load(environment);
   if (listing.tokenWarning !== undefined) warn(listing.tokenWarning);
-  const isDefined = loaded.at(-1)?.definition !== undefined;
+  const [gap] = findGaps(loaded, environment);
+  if (gap !== undefined) throw new ResolveError(gap);
   const folders: Folder[] = [];
-  for (const [at, folder] of loaded.entries()) {
-    const [{ prefix }, warning] = [folder, warningOf(folder.notice)];
+  for (const folder of loaded) {
     warnOfLeased(folder.secrets, reader);
-    const listed = isDefined
-      ? folder.secrets
-      : await stillListed(folder, reader, { warning, risk: at === 0 ? "" : coveringRisk });
-    // Through the resolver, which with --watch may keep a newer version than the loaded one.
-    const secrets = listed.map(async (secret) => {
-      if (!hasVariables(secret) || !isNamedByValue(prefix, secret)) return secret;
-      return { ...secret, value: (await resolver.content({ secretId: secret.name })).value };
-    });
-    folders.push({ ...folder, secrets: await Promise.all(secrets) });
+    // Without a definition, the server leaves out a value that the caller may not read. Reading it
+    // gives the denial.
+    const secrets: FolderSecret[] = [];
+    for (const each of folder.secrets) {
+      if (!hasUnreadVariables(folder.prefix, each)) secrets.push(each);
+      else
+        secrets.push({ ...each, value: (await resolver.content({ secretId: each.name })).value });
+    }
+    folders.push({ ...folder, secrets });
   }
   const variables = variablesOf(folders);
-  if (!isDefined) requireVariables(folders, reader);
-  else if (variables.size === 0) warn(`${noVariables(environment.folders)}.`);
-  resolveIn(folders, variables, reader);
+  if (variables.size === 0 && folders.at(-1)?.definition === undefined) {
+    throw noVariables(environment);
+  }
+  resolver.enter(folders, variables, listing.used);
   return variables;
 }
 
-function noVariables(folders: readonly string[]): string {
+/** Says why the folders may lack variables: the caller sees only a part, or one is missing. */
+export function findGaps(
+  folders: readonly ListedFolder[],
+  { needs }: Environment,
+): readonly string[] {
+  const partial = folders.flatMap(({ notice }) => warningOf(notice) ?? []);
+  // The server loads the values of a defined environment only if no folder is missing.
+  if (folders.at(-1)?.definition !== undefined && needs !== undefined) return partial;
+  const hasValues = ({ isPartial, secrets }: ListedFolder): boolean =>
+    isPartial || secrets.some(hasVariables);
+  return [...partial, ...describeMissingFolders(folders, hasValues).map((each) => `${each}.`)];
+}
+
+export function noVariables(environment: Environment | undefined): ResolveError {
+  if (environment === undefined) {
+    return new ResolveError(
+      "Nothing was started, because the sources that you named have no variable. Check them, or name an environment with -e",
+    );
+  }
+  const { folders } = environment;
   const importing = quotedCommand("import", "FILE", { environment: folders.at(-1) });
-  return `There is no variable in ${folders.join(" or ")} yet. Add some with ${importing}, "set" or "promote"`;
-}
-
-function requireVariables(folders: readonly Folder[], { warn }: ListingDeps): void {
-  const empty = folders.filter(({ secrets }) => secrets.length === 0).map(({ prefix }) => prefix);
-  if (empty.length === folders.length) throw new ResolveError(noVariables(empty));
-  const shared = empty.find((prefix) => prefix !== folders.at(-1)?.prefix);
-  if (shared !== undefined) throw new ResolveError(emptyShared(shared));
-  if (empty.length > 0) warn(`There is no variable in ${empty.join(" or ")}.`);
-}
-
-/**
- * Makes the resolver read `./` as this environment does. It names each secret outside that a value
- * leads to, because the value's author chose it and the caller's rights read it.
- */
-export function resolveIn(
-  folders: readonly Folder[],
-  variables: ReadonlyMap<string, Variable>,
-  { resolver, warn }: Omit<ListingDeps, "listing">,
-): void {
-  const { prefix, definition } = folders.at(-1) ?? {};
-  const members = new Set(folders.flatMap(({ secrets }) => secrets.map(({ name }) => name)));
-  const reached = new Set(members);
-  resolver.evaluator.binding = bindingOf(folders, variables);
-  const winners = definition ? undefined : winnersOf(variables);
-  resolver.onFollowed = (name, from, key) => {
-    const origin = nameOf({ secretId: name, key });
-    const winner = winners?.get(origin) ?? winners?.get(name);
-    if (winner !== undefined && winner.secret.name !== from) {
-      const user = [...variables.values()].find(
-        (each) =>
-          each.secret.name === from &&
-          (each.key === undefined || String(each.value).includes(origin)),
-      );
-      warn(
-        `${user?.name ?? from} is built from ${origin}, although ${formatOrigin(winner)} overrides that. ${setupAdvice}`,
-      );
-    }
-    if (!reached.has(from) || members.has(name)) return;
-    reached.add(name);
-    const isInside = !definition && folders.some((folder) => name.startsWith(folder.prefix));
-    if (isInside || mayReferOutside(folders, name, from)) return;
-    const remedy = ` Other clients cannot read it until you run ${quotedCommand("env update", prefix, { use: name })}.`;
-    warn(`${from} refers to ${name}, which is outside the environment.${definition ? remedy : ""}`);
-  };
-}
-
-export function emptyShared(prefix: string): string {
-  return `The shared folder ${prefix} has no variable in this region: replicate it if another region has it, and otherwise add a variable or remove it from the project file`;
+  return new ResolveError(
+    `There is no variable in ${folders.join(" or ")} yet. Add some with ${importing}, "set" or "promote"`,
+  );
 }
 
 export interface KeyVariable {
@@ -171,8 +138,9 @@ function surpriseIn(prefix: string, secret: FolderSecret, key?: string): string 
   return `${name} is split into its keys, so ${word} is not set. To keep it whole, use -e ${prefix} or ${quotedCommand("setup")}.`;
 }
 
+/** Throws `ResolveError` if the caller sees none of the secrets that there may be. */
 async function secretsWithPrefix(prefix: string, reader: ListingDeps): Promise<FolderSecret[]> {
-  const { listing } = reader;
+  const { listing, resolver, warn } = reader;
   const isFirst = listing.known(prefix).length === 0;
   const secrets = await listing.list(prefix);
   warnOfLeased(secrets, reader);
@@ -180,7 +148,11 @@ async function secretsWithPrefix(prefix: string, reader: ListingDeps): Promise<F
   const warning = isInDoubt
     ? warningOf(await partialListNotice(listing.client, prefix))
     : undefined;
-  return stillListed({ prefix, secrets }, reader, { warning, risk: "" });
+  await listing.dropMissing(prefix, secrets, resolver);
+  const known = listing.known(prefix);
+  if (warning !== undefined && known.length === 0) throw new ResolveError(warning);
+  if (warning !== undefined) warn(warning);
+  return known;
 }
 
 /** Reading a leased secret creates a database user, and limits how long the program can run. */
@@ -188,17 +160,4 @@ function warnOfLeased(secrets: readonly FolderSecret[], { warn }: ListingDeps): 
   for (const { name } of secrets.filter(({ isLeased }) => isLeased)) {
     warn(`A prefix does not include the leased secret ${name}. Only --from or --env reads it.`);
   }
-}
-
-/** Throws `ResolveError` if the caller sees none of the secrets that there may be. */
-async function stillListed(
-  { prefix, secrets: listed }: Folder,
-  { listing, resolver, warn }: ListingDeps,
-  { warning, risk }: { readonly warning: string | undefined; readonly risk: string },
-): Promise<FolderSecret[]> {
-  await listing.dropMissing(prefix, listed, resolver);
-  const secrets = listing.known(prefix);
-  if (warning !== undefined && secrets.length === 0) throw new ResolveError(warning);
-  if (warning !== undefined) warn(warning + risk);
-  return secrets;
 }

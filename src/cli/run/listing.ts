@@ -2,8 +2,7 @@
 import { byName } from "../../base/objects.ts";
 import { codeOf, HoldfastError } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import type { Resolver } from "../../client/resolver.ts";
-import type { SecretSource } from "../../client/secret-cache.ts";
+import type { ReferenceSource, Resolver } from "../../client/resolver.ts";
 import {
   folderSecret,
   hasVariables,
@@ -22,7 +21,7 @@ import type {
   SecretValueEntry,
 } from "../../generated/public-contract.ts";
 import { isCallError } from "../core/errors.ts";
-import { partialListNotice, partialNotice, type PartialNotice } from "../core/partial-list.ts";
+import { partialNotice, type PartialNotice } from "../core/partial-list.ts";
 import { requireListedFolders, type Environment } from "./project.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
 import { warnOfDefault } from "./token-mismatch.ts";
@@ -37,14 +36,12 @@ export interface ListedFolder extends LoadedFolder {
 }
 
 /** Reads that are requested together go into one call, if their secrets have been listed. */
-export class Listing implements SecretSource {
+export class Listing implements ReferenceSource {
   readonly client: HoldfastClient;
   /** Of the last environment that was loaded. */
   watchPrefixes: readonly string[] = [];
-  /** False if the last environment exceeds a limit, or the server is rebuilding its index. */
-  isListedByServer = false;
-  /** Whether the last environment has a stamp, so that it replaces the one before it whole. */
-  isStamped = false;
+  /** Names the outside secrets that came with the last environment. */
+  used: readonly string[] = [];
   /** This is set if a service token has loaded the default environment, which is not its own. */
   tokenWarning: string | undefined;
   readonly #values = new Map<string, GetSecretValueResponse>();
@@ -64,11 +61,9 @@ export class Listing implements SecretSource {
   async load(environment: Environment): Promise<readonly ListedFolder[]> {
     const response = await this.#request(environment);
     this.#values.clear();
-    this.watchPrefixes = response?.watchPrefixes ?? environment.folders;
-    this.isListedByServer = response !== undefined;
-    this.isStamped = response?.changedDate !== undefined;
-    this.tokenWarning = warnOfDefault(response?.tokenFolder, environment);
-    if (response === undefined) return this.#listEach(environment);
+    this.watchPrefixes = response.watchPrefixes;
+    this.used = response.used.flatMap(({ name }) => name ?? []);
+    this.tokenWarning = warnOfDefault(response.tokenFolder, environment);
     for (const { mark, ...each } of [
       ...response.used,
       ...response.folders.flatMap(({ secrets }) => secrets),
@@ -83,17 +78,11 @@ export class Listing implements SecretSource {
     const folders = foldersIn(response);
     requireListedFolders(environment, folders);
     this.#wasDefined = folders.at(-1)?.definition !== undefined;
-    const replaced = this.isStamped ? folders.flatMap(({ prefix }) => this.known(prefix)) : [];
-    for (const { name } of replaced) this.#secrets.delete(name);
     for (const { secrets } of folders) this.#note(secrets);
     return folders.map((each) => ({ ...each, notice: partialNotice(each.prefix, each) }));
   }
 
-  async #request({
-    folders,
-    definition,
-    needs,
-  }: Environment): Promise<GetEnvironmentResponse | undefined> {
+  async #request({ folders, definition, needs }: Environment): Promise<GetEnvironmentResponse> {
     // A running program must not lose its inherited variables to a region without the definition.
     const isRequired = definition === "required" || this.#wasDefined;
     const name = definition && folders.at(-1);
@@ -106,23 +95,13 @@ export class Listing implements SecretSource {
         ...(needs ?? { withDetails: true }),
       });
     } catch (error) {
-      if (!isCallError(error) || !["folders_not_listed", "secret_not_found"].includes(error.code)) {
-        throw error;
-      }
-      if (!isRequired) return undefined;
-      if (error.code !== "secret_not_found") throw error;
+      if (!isCallError(error) || error.code !== "secret_not_found") throw error;
       throw new HoldfastError(describeUndefined(String(name)), error, { cause: error });
     }
   }
 
-  async #listEach({ folders: prefixes, needs }: Environment): Promise<readonly ListedFolder[]> {
-    const folders: ListedFolder[] = [];
-    for (const prefix of prefixes) {
-      const secrets = await this.list(prefix, needs ? undefined : "with deleted");
-      const notice = await partialListNotice(this.client, prefix);
-      folders.push({ prefix, secrets, notice, isPartial: notice !== undefined });
-    }
-    return folders;
+  getEnvironment(request: GetEnvironmentRequest): Promise<GetEnvironmentResponse> {
+    return this.client.getEnvironment(request);
   }
 
   #note(secrets: readonly FolderSecret[]): void {
@@ -139,10 +118,10 @@ export class Listing implements SecretSource {
   }
 
   /** By name, with those that have no variables. */
-  async list(prefix: string, deleted?: "with deleted"): Promise<FolderSecret[]> {
+  async list(prefix: string): Promise<FolderSecret[]> {
     const secrets: FolderSecret[] = [];
     const filters = [{ key: "name", values: [prefix] }];
-    const request = { filters, maxResults: 100, includePlannedDeletion: deleted && true };
+    const request = { filters, maxResults: 100 };
     for await (const { secretList } of pagesOf((nextToken) =>
       this.client.listSecrets({ ...request, nextToken }),
     )) {

@@ -207,7 +207,11 @@ export class OfflineCopy {
       if (fresh && mayKeep(fresh.response, value)) fresh.reads.push([reference, value]);
       return value;
     }
-    const [, value] = this.#opened.reads.find(([each]) => each === reference) ?? [];
+    // A copy of 0.9.0 has a stored reference under its ARN, where this request has the name.
+    const [, value] =
+      this.#opened.reads.find(([each, { name = "" }]) =>
+        [each, each.replace(/^\S+/, name)].includes(reference),
+      ) ?? [];
     if (value !== undefined) return value;
     throw new ResolveError(
       `${reference} is not in the offline copy, which has no leased login and no secret from outside the environment. Give the variable a value with --set`,

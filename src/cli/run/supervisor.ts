@@ -6,7 +6,7 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { ResolveError } from "../../contract/references.ts";
 import { dependsOn, refreshOnChange, untilStable } from "../../client/refresh-loop.ts";
 import type { SecretSource } from "../../client/secret-cache.ts";
-import { Resolver } from "../../client/resolver.ts";
+import { Resolver, type ReferenceSource } from "../../client/resolver.ts";
 import { isCallError, SilentExit } from "../core/errors.ts";
 import {
   Child,
@@ -136,16 +136,13 @@ class Supervisor {
     // Only a single read keeps a region that is back from an outage from serving an old value.
     const server = watch === undefined ? this.#listing : this.#client;
     const reads: SecretSource = {
-      getSecretValue: async (request) =>
-        this.#listing.loaded(request) ??
-        copy?.read(server, request) ??
-        server.getSecretValue(request),
+      getSecretValue: (request) => copy?.read(server, request) ?? server.getSecretValue(request),
     };
     const steady = watch === undefined ? reads : this.#versions.steady(reads);
-    const source: SecretSource = {
+    const source: ReferenceSource = {
       getSecretValue: async (request) =>
-        (this.#listing.isStamped ? this.#listing.loaded(request) : undefined) ??
-        steady.getSecretValue(request),
+        this.#listing.loaded(request) ?? steady.getSecretValue(request),
+      getEnvironment: (request) => this.#client.getEnvironment(request),
     };
     const naming = sources.environment ? "environment" : "keys";
     const resolver = (this.#resolver = new Resolver(source, naming));

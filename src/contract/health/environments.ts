@@ -41,7 +41,7 @@ function resultsOf(listed: readonly EnvironmentFolder[]): Problem[] {
     if (!check?.problems.length) return [];
     const more = check.omittedProblems ? `; and ${check.omittedProblems} more` : "";
     const [problemOf, where] = check.isServerOnly
-      ? [warningOf, `through the APIs, although ${quotedCommand("run")} may deliver it`]
+      ? [warningOf, "through the APIs"]
       : [errorOf, "in this region"];
     return problemOf(
       `${prefix} cannot be read ${where}: ${check.problems.join("; ")}${more}.`,

@@ -26,7 +26,7 @@ export {
 export { isProblem } from "./problems.ts";
 export { listSources } from "./protected-sources.ts";
 export {
-  describeMissingFolders,
+  findMissingFolders,
   requireFolders,
   Resolution,
   withSnapshot,

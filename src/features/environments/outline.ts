@@ -20,7 +20,8 @@ import {
   type Snapshot,
   type Target,
 } from "./snapshot.ts";
-import { ReadLimitError, SourceCache } from "./sources.ts";
+import { ReadLimitError } from "./shared/delivery.ts";
+import { SourceCache } from "./sources.ts";
 import { type Graph, findVisible, traceChain } from "./graph.ts";
 import type { PlannedSecret } from "../../core/services/extensions.ts";
 
@@ -42,8 +43,8 @@ export class Outline implements Graph {
   readonly #values = new Map<string, Content | Error>();
 
   /**
-   * Builds the outline of the present state. Like `holdfast run`, it follows references to secrets
-   * outside the environment. Returns undefined if the environment cannot be read as a whole, for
+   * Builds the outline of the present state. It also follows undeclared references, as a client of
+   * 0.9.0 does. Returns undefined if the environment cannot be read as a whole, for
    * example because it exceeds a limit or the index is being rebuilt. If the call's view has
    * unsaved secrets, `planned` must list them, because the index does not.
    */

@@ -12,12 +12,12 @@ import { ResolveError } from "../../contract/references.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import type { EnvironmentCheck } from "../../generated/public-contract.ts";
 import { State } from "./planned-batch.ts";
-import { describeMissingFolders, Resolution, type Rules, type Link } from "./resolution.ts";
-import { referenceTo } from "./shared/binding.ts";
+import { findMissingFolders, Resolution, type Link } from "./resolution.ts";
 import { forecastOf } from "./shared/links.ts";
 import type { Variable } from "./shared/variables.ts";
 import { type Target, type Snapshot, hasDefinition } from "./snapshot.ts";
-import { isDescribable, ReadLimitError, Sources, type SourceCache } from "./sources.ts";
+import { ReadLimitError } from "./shared/delivery.ts";
+import { isDescribable, Sources, type SourceCache } from "./sources.ts";
 import { type Graph, traceChain } from "./graph.ts";
 import { describeWhatItControls, isGuardedInEnvironment } from "./shared/guarded-names.ts";
 import { withoutPeriod } from "../../contract/health/finding.ts";
@@ -94,11 +94,9 @@ export async function inspect(state: State, target: Target, purpose: Purpose): P
     return await inspectSnapshot(state, await state.snapshot(target), purpose);
   } catch (error) {
     if (!isProblem(error)) throw error;
-    // This error concerns the whole target, which may have too many secrets, for example. Such an
-    // error breaks an environment with a definition. It does not break a plain list of folders,
-    // because the client then falls back on reading the secrets one by one.
+    // This error concerns the whole target, which may have too many secrets, for example.
     const message = isUndecryptable(error) && purpose !== "health" ? lostKey : error.message;
-    const problems = wholeProblems(typeof target === "string" ? [message] : []);
+    const problems = wholeProblems([message]);
     const obstacle = isUndecryptable(error)
       ? keyObstacle
       : `it cannot be read (${withoutPeriod(error.message)})`;
@@ -119,16 +117,16 @@ async function inspectSnapshot(
   const links = new Map<string, Link>();
   const followsFrom = (referrer: string): boolean =>
     purpose === "protection" || (purpose === "plan" && !state.isSupplied(referrer));
-  const resolve = (rules: Pick<Rules, "outside" | "leased">): Resolution =>
-    new Resolution(call, snapshot, { unreadable: "peek", followsFrom, cache, links, ...rules });
+  const rules = { unreadable: "peek", outside: "reject", followsFrom, cache, links } as const;
+  const resolve = (leased: "reject" | "keys"): Resolution =>
+    new Resolution(call, snapshot, { ...rules, leased: purpose === "health" ? "skip" : leased });
   const isDefined = hasDefinition(snapshot);
-  const leased = purpose === "health" ? "skip" : "reject";
-  const server = resolve(isDefined ? { outside: "reject", leased } : { outside: "skip" });
-  const client = resolve({ outside: "readable", leased: purpose === "health" ? "skip" : "keys" });
+  const server = resolve(isDefined ? "reject" : "keys");
+  const client = resolve("keys");
   const graph = { state, snapshot, links, variables: await server.variables() };
   client.evaluator.binding = server.evaluator.binding;
 
-  const read = wholeProblems(describeMissingFolders(snapshot));
+  const read = wholeProblems(findMissingFolders(snapshot));
   const run = new Map(read);
   let obstacle: string | undefined;
   for (const variable of graph.variables.values()) {
@@ -142,30 +140,22 @@ async function inspectSnapshot(
           describeProblem(graph, variable, purpose === "health" ? undefined : error),
         );
       };
-    // A plain list of folders is resolved by the command line. The server's restrictions on what it
-    // delivers, such as its ban on binary values, do not apply there.
-    await (isDefined ? server.deliver(variable) : requireResolved(server, variable)).catch(
-      noteIn(read),
-    );
+    // Without a definition, only the project file can allow a guarded name.
+    await server.deliver(variable, isDefined ? "check" : "allow").catch(noteIn(read));
     // What the server delivers, `run` delivers too, unless the variable has a guarded name.
     if (isDefined && (read.has(variable.name) || isGuardedInEnvironment(variable.name))) {
-      // A health check counts a variable as working if some flag of `run` delivers it.
-      const attempt = purpose === "health" ? requireResolved : requireRunnable;
-      await attempt(client, variable).catch(noteIn(run));
+      // A health check counts a guarded variable as working, because a project file may allow it.
+      await (
+        purpose === "health" ? client.deliver(variable, "allow") : requireRunnable(client, variable)
+      ).catch(noteIn(run));
     }
     // A guarded name always counts as a problem of `run`, although a project file may allow it. A
     // broken reference in its value needs another key, or it would not count as a new problem.
     if (isDefined && purpose !== "health" && isGuardedInEnvironment(variable.name)) {
-      await requireResolved(client, variable).catch(noteIn(run, `value of ${variable.name}`));
+      await client.deliver(variable, "allow").catch(noteIn(run, `value of ${variable.name}`));
     }
   }
   return { read, run, graph, obstacle };
-}
-
-async function requireResolved(resolution: Resolution, variable: Variable): Promise<void> {
-  await resolution.render(variable);
-  // This call throws if two secrets have an equal claim to the variable.
-  referenceTo(variable);
 }
 
 async function requireRunnable(resolution: Resolution, variable: Variable): Promise<void> {

@@ -2,8 +2,8 @@
 // all use this one definition, which follows the real reads:
 //
 // - GetSecretValue of the folder, and GetEnvironment, need the right to see the definition.
-// - `holdfast run` may fall back on the plain folder. The caller must then be able to list its
-//   secrets, and gets no inherited variable.
+// - `holdfast run` may fall back on the plain folder. The caller must then be able to list all
+//   of its secrets, and gets no inherited variable.
 // - Either way, the caller must be able to read every secret that a variable needs.
 //
 // There is one exception. While all variables of `shop/prod/` are inherited, a real read also
@@ -50,7 +50,8 @@ export function* toBeReader(
 
 /** Returns what a read needs before it reaches the first value. */
 export function toBeginRead(call: CallerInState, snapshot: Snapshot): readonly Permission[] {
-  if (readsPlainFolder(call, snapshot)) return [toList(call)];
+  // A hidden definition makes the folder partial for a caller whose listing is limited.
+  if (readsPlainFolder(call, snapshot)) return [hasDefinition(snapshot) ? listing : toList(call)];
   return toReadEnvironment(call, ownFolder(snapshot).prefix);
 }
 

@@ -11,8 +11,19 @@
 //
 // A resolution pauses between time slices, so that a large environment does not delay other calls.
 import { exactNameIn, secretNameIn } from "../../base/arn.ts";
-import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { bindingOf, mayReferOutside, referenceTo } from "./shared/binding.ts";
+import {
+  bindingOf,
+  describeOutside,
+  leasedReason,
+  mayReferOutside,
+  referenceTo,
+} from "./shared/binding.ts";
+import {
+  Delivery,
+  describeMissingFolders,
+  ReadLimitError,
+  requireAllowed,
+} from "./shared/delivery.ts";
 import {
   evaluateAsync,
   Evaluator,
@@ -21,11 +32,8 @@ import {
   type Need,
   type Stored,
 } from "./shared/evaluator.ts";
-import { isGuardedInEnvironment, describeWhatItControls } from "./shared/guarded-names.ts";
 import {
   isNamedByValue,
-  maxEnvironmentBytes,
-  formatOrigin,
   originsIn,
   variablesOf,
   type Content,
@@ -45,7 +53,7 @@ import { secretResource } from "../../core/services/secrets/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { maySeeDefinition } from "./definitions.ts";
 import { givesVariables, ownFolder, takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
-import { ReadLimitError, Sources, findVersionId, type SourceCache } from "./sources.ts";
+import { Sources, findVersionId, type SourceCache } from "./sources.ts";
 import { leasedLoginKeys } from "../../contract/leases.ts";
 import { kindOf } from "../../core/services/extensions.ts";
 
@@ -109,6 +117,8 @@ export interface Link {
   isOpen: boolean;
   /** Holds the IDs of the links to which this value refers directly. */
   readonly refersTo: Set<string>;
+  /** Names the outside secrets among those, which no definition allows this value to reach. */
+  readonly undeclared: Set<string>;
 }
 
 export class Resolution {
@@ -125,8 +135,7 @@ export class Resolution {
    */
   readonly #path: Link[] = [];
   readonly #concealed = new Map<Stored, Stored>();
-  /** Counts the size that the delivered variables would have as one JSON object. */
-  #deliveredBytes = 1;
+  readonly #delivery = new Delivery();
 
   constructor(call: OperationCall, snapshot: Snapshot, rules: Rules) {
     this.sources = new Sources(call, rules.cache);
@@ -202,36 +211,18 @@ export class Resolution {
     return typeof value === "string" && !value.includes("{") ? value : undefined;
   }
 
-  /** Evaluates a variable, and checks that a program may receive it. Throws `ResolveError`. */
-  async deliver(variable: Variable): Promise<string> {
+  /**
+   * Evaluates a variable, and checks that a program may receive it. `guarded` says whether a
+   * guarded name needs the definition's consent. Throws `ResolveError`.
+   */
+  async deliver(variable: Variable, guarded: "check" | "allow" = "check"): Promise<string> {
     // Read the value before the checks below, because their errors reveal the variable's name. A
     // caller who may not read the variable then gets a denial instead of one of those errors.
     const value = this.#readLiteral(variable) ?? (await this.render(variable));
     // This call throws if two secrets have an equal claim to the variable.
     referenceTo(variable);
-    const { name } = variable;
-    const { prefix, definition } = ownFolder(this.#snapshot);
-    const failure = (reason: string): ResolveError =>
-      new ResolveError(`Cannot set ${name} from ${formatOrigin(variable)}: ${reason}`);
-    if (isGuardedInEnvironment(name) && definition?.allow.includes(name) !== true) {
-      const remedy = quotedCommand("env update", prefix, { allow: name });
-      throw failure(
-        `it controls ${describeWhatItControls(name)}. Someone who manages ${prefix} can allow that with ${remedy}`,
-      );
-    }
-    if (typeof value !== "string" || value.includes("\0")) {
-      throw failure(
-        `the value is binary. Store it outside the environment, and deliver it with ${quotedCommand("run", { env: `${name}=SECRET`, file: name })}`,
-      );
-    }
-    const { variable: maxOne, all: maxAll } = maxEnvironmentBytes;
-    if (Buffer.byteLength(`${name}=${value}`) > maxOne) {
-      throw failure(`it is longer than ${maxOne} bytes`);
-    }
-    // `["NAME","value"]` is one byte longer than the object's entry `"NAME":"value",`.
-    this.#deliveredBytes += Buffer.byteLength(JSON.stringify([name, value])) - 1;
-    if (this.#deliveredBytes > maxAll) throw new ReadLimitError(`It exceeds ${maxAll} bytes`);
-    return value;
+    if (guarded === "check") requireAllowed(variable, this.#snapshot.folders);
+    return this.#delivery.add(variable, value);
   }
 
   #readStored(secretId: string): Content | undefined {
@@ -275,6 +266,7 @@ export class Resolution {
       versionId,
       isOpen: false,
       refersTo: new Set(),
+      undeclared: new Set(),
     };
     links.set(id, link);
     const depth = chain.length;
@@ -292,15 +284,11 @@ export class Resolution {
     const { folders, contains } = this.#snapshot;
     const isOutside =
       from !== undefined && !contains(name) && !mayReferOutside(folders, name, from);
+    if (isOutside) this.#path[chain.length - 1]?.undeclared.add(secretNameIn(reference.secretId));
     const rule = isOutside ? this.#rules.outside : "follow";
     if (rule === "skip") return { name };
     if (rule === "reject") {
-      const use = secretNameIn(reference.secretId);
-      const remedy = quotedCommand("env update", ownFolder(this.#snapshot).prefix, { use });
-      throw new UnresolvedError(
-        chain,
-        `that secret is outside the environment. To allow it, run ${remedy}`,
-      );
+      throw new UnresolvedError(chain, describeOutside(folders, reference.secretId));
     }
     if (rule === "readable") {
       const mayRead = secret
@@ -353,10 +341,7 @@ export class Resolution {
     if (!hasStoredValue(secret)) {
       if (leased === "skip") return { name };
       if (leased === "keys") return { name, value: this.#emptyLogin(secret, chain) };
-      throw new UnresolvedError(
-        chain,
-        `that secret is leased, so only ${quotedCommand("run")} and templates can use it`,
-      );
+      throw new UnresolvedError(chain, leasedReason);
     }
     const isForOwnVariable = chain.length === 1;
     const mayDecrypt =
@@ -386,21 +371,12 @@ export class Resolution {
   }
 }
 
-/**
- * Returns a message for each included folder that has neither a value nor a definition. Such a
- * folder is probably mistyped, or has not been replicated to this region.
- */
-export function describeMissingFolders({ folders }: Snapshot): readonly string[] {
-  return folders
-    .slice(0, -1)
-    .filter(({ definition, members }) => !definition && !members.some(givesVariables))
-    .map(
-      ({ prefix }) => `The included folder ${prefix} needs a secret or a definition in this region`,
-    );
+export function findMissingFolders({ folders }: Snapshot): readonly string[] {
+  return describeMissingFolders(folders, ({ members }) => members.some(givesVariables));
 }
 
 export function requireFolders(snapshot: Snapshot): void {
-  const [missing] = describeMissingFolders(snapshot);
+  const [missing] = findMissingFolders(snapshot);
   if (missing !== undefined) throw new ResolveError(missing);
 }
 
@@ -424,7 +400,7 @@ export async function resolveAll(
  * has decrypted it, both steps are repeated. A `ResolveError` becomes `environment_unresolved`.
  *
  * A plain list of folders gets `folders_not_listed` instead if it exceeds a limit or the index is
- * being rebuilt. That error tells a client to fall back on ListSecrets and GetSecretValue.
+ * being rebuilt. A client of 0.9.0 then falls back on ListSecrets and GetSecretValue.
  */
 export function withSnapshot<Result>(
   call: OperationCall,

@@ -41,7 +41,7 @@ export const setEnvironmentProtection: Handler<"SetEnvironmentProtection"> = (ca
   });
 
 /**
- * `holdfast run` follows a reference to a secret that the definition does not list. The server
+ * A client of 0.9.0 follows a reference to a secret that the definition does not list. The server
  * could not tell that a write to such a secret reaches the environment, so it promises nothing.
  */
 async function requireDeclaredReferences(call: OperationCall, folder: string): Promise<void> {

@@ -6,10 +6,11 @@
 //
 // Authorizing (`mayRead`), decrypting (`open`) and auditing (`recordReads`) are separate steps,
 // because the server also decrypts values for its own checks, without returning them.
+import { ReadLimitError } from "./shared/delivery.ts";
 import { maxSecretsRead, type Stored } from "./shared/evaluator.ts";
 import type { Content } from "./shared/variables.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { folderOf, ResolveError, type Reference } from "../../contract/references.ts";
+import { folderOf, type Reference } from "../../contract/references.ts";
 import { chooseVersion } from "../../core/secrets/queries/get-secret-value.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import type { Resource } from "../../core/services/authorization/resource.ts";
@@ -49,12 +50,6 @@ export function findVersionId(secret: SecretRecord, version: Version = {}): stri
 export function isDescribable(call: CallerInState, secret: SecretRecord): boolean {
   return mayDescribe(call, { named: secret.name, arn: secret.arn, secret });
 }
-
-/**
- * The read as a whole exceeds a limit. Code that catches a variable's `ResolveError` in order to
- * continue with the next variable must rethrow this subclass.
- */
-export class ReadLimitError extends ResolveError {}
 
 /**
  * Remembers access decisions and decrypted values for the duration of one call. If the call checks

@@ -38,7 +38,8 @@ import {
   type Snapshot,
   type StoredFolder,
 } from "./snapshot.ts";
-import { isDescribable, ReadLimitError, type Sources } from "./sources.ts";
+import { ReadLimitError } from "./shared/delivery.ts";
+import { isDescribable, type Sources } from "./sources.ts";
 import { deriveVersion } from "./version.ts";
 
 type Request = RequestOf<"GetEnvironment">;

@@ -144,8 +144,7 @@ const waysOut: Record<string, WayOut> = {
       const words = ["get", name, "-e", `${space.app}/dev/`, "--output", "json"];
       const outcome = await inProcess(space, words);
       if (outcome.exitCode !== 0) return outcome;
-      const { Value, Binary } = JSON.parse(outcome.stdout) as { Value?: string; Binary: string };
-      values.push(Value === undefined ? Buffer.from(Binary, "base64") : Buffer.from(Value));
+      values.push(Buffer.from((JSON.parse(outcome.stdout) as { Value: string }).Value));
     }
     return values;
   },

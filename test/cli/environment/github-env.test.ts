@@ -76,8 +76,12 @@ describe("export --github-env", () => {
 
   const long = "x".repeat(50_000);
   for (const [problem, values, message] of [
-    ["has a zero byte", { B: "a\0b" }, /B is binary/],
-    ["is too long for a process", { B: "{{holdfast:./C}}".repeat(3), C: long }, /B is too long/],
+    ["has a zero byte", { B: "a\0b" }, /set B .* is binary/],
+    [
+      "is too long for a process",
+      { B: "{{holdfast:./C}}".repeat(3), C: long },
+      /set B .* is longer than/,
+    ],
     ["has a broken reference with a command", { B: "{{holdfast:./A##[error]x}}" }, /error\]x/],
   ] as const) {
     it(`writes nothing if a value ${problem}`, async () => {

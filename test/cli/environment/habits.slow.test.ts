@@ -132,14 +132,13 @@ describe("daily habits", () => {
 
     it("passes exact bytes, masks them, and leaves nothing after an exit", async () => {
       const secretBinary = Uint8Array.of(0, 255, 10);
-      await node.client.createSecret({ name: `${space.app}/dev/STORE`, secretBinary });
+      await node.client.createSecret({ name: `${space.app}/files/STORE`, secretBinary });
       await space.store({ "dev/KEY": "hunter2-hunter2" });
-      const words = "run --file KEY --file STORE -- sh -c".split(" ");
+      const words = "run --file KEY --env STORE=APP/files/STORE --file STORE -- sh -c".split(" ");
 
       const run = await space.type([...words, 'base64 < "$STORE"; cat "$KEY"; exit 7']);
 
       assert.deepEqual([run.stdout, run.exitCode], ["AP8K\n*****", 7], run.stderr);
-      await node.client.deleteSecret({ secretId: `${space.app}/dev/STORE` });
       await space.fails("run --file KEY -- ./absent", /not found/);
       await space.fails("run --file KYE -- true", /no variable KYE/);
       await space.fails("run --file ../hunter2 -- true", /--file takes/);

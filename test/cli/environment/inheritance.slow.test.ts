@@ -138,7 +138,6 @@ describe("inherited variables on the command line", () => {
     const { stderr } = await space.type("promote prod dev --yes");
 
     assert.equal(got.stdout, "//base");
-    assert.match(got.stderr, /URL .*APP\/base\/HOST.*APP\/prod\/HOST.*holdfast setup/);
     assert.match(stderr, /MAIL .*APP\/base\/MAIL.*holdfast setup/);
     assert.match(stderr, /URL .*APP\/base\/HOST.*holdfast setup/);
     assert.equal(await space.stored("dev/MAIL"), "m");

@@ -4,8 +4,7 @@ import { Listing } from "../../../src/cli/run/listing.ts";
 import type { Environment } from "../../../src/cli/run/project.ts";
 import { HoldfastError } from "../../../src/client/call-errors.ts";
 import type { HoldfastClient } from "../../../src/client/client.ts";
-import { Resolver } from "../../../src/client/resolver.ts";
-import type { SecretSource } from "../../../src/client/secret-cache.ts";
+import { Resolver, type ReferenceSource } from "../../../src/client/resolver.ts";
 import { SeenVersions } from "../../../src/client/steady-source.ts";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { ResolveError } from "../../../src/contract/references.ts";
@@ -35,7 +34,8 @@ export function watcherOf(folder: string) {
     versions.environment(await client.getEnvironment(request)),
   );
   const steady = versions.steady(client);
-  const source: SecretSource = {
+  const source: ReferenceSource = {
+    getEnvironment: (request) => client.getEnvironment(request),
     getSecretValue: async (request) => listing.loaded(request) ?? steady.getSecretValue(request),
   };
   return async (region: RegionInProcess): Promise<Variables | undefined> => {

@@ -12,7 +12,8 @@
 // reference to a full name or to a particular version is never redirected.
 //
 // An "origin" is the secret or JSON key that sets a variable, such as `shared/db#password`.
-import { commandLine } from "../../../contract/commands/remedy.ts";
+import { exactNameIn, secretNameIn } from "../../../base/arn.ts";
+import { commandLine, quotedCommand } from "../../../contract/commands/remedy.ts";
 import {
   folderOf,
   nameOf,
@@ -20,8 +21,10 @@ import {
   type Reference,
   type Template,
 } from "../../../contract/references.ts";
-import type { Binding, Evaluator } from "./evaluator.ts";
+import type { Binding, Evaluator, Scope } from "./evaluator.ts";
 import { isLive, formatOrigin, type Folder, type Variable } from "./variables.ts";
+
+type DefinedFolder = Pick<Folder, "prefix" | "definition">;
 
 /**
  * Returns a reference to the variable's origin. Throws `ResolveError` if several origins set the
@@ -151,7 +154,7 @@ function redirect(reference: Reference, variable: Variable): Reference {
  * - If `from` is outside the folders too, the definition of an included folder that uses `from`.
  */
 export function mayReferOutside(
-  folders: readonly Pick<Folder, "prefix" | "definition">[],
+  folders: readonly DefinedFolder[],
   name: string,
   from: string,
 ): boolean {
@@ -163,4 +166,68 @@ export function mayReferOutside(
     const applies = isHome || (innermost ? folder === innermost : uses.includes(from));
     return applies && uses.includes(name);
   });
+}
+
+/** Returns the command that adds to the environment's definition, or gives it its first one. */
+export function commandToDeclare(
+  folders: readonly DefinedFolder[],
+  addition: { readonly use: string } | { readonly allow: string },
+): string {
+  const { prefix = "", definition } = folders.at(-1) ?? {};
+  if (definition !== undefined) return quotedCommand("env update", prefix, addition);
+  const include = folders.slice(0, -1).map((each) => each.prefix);
+  return quotedCommand("env create", prefix, { include, ...addition });
+}
+
+export function describeOutside(folders: readonly DefinedFolder[], secretId: string): string {
+  const remedy = commandToDeclare(folders, { use: secretNameIn(secretId) });
+  return `that secret is outside the environment. To allow it, run ${remedy}`;
+}
+
+export const leasedReason = `that secret is leased, so only ${quotedCommand("run")} and templates can use it`;
+
+/**
+ * Returns the scope in which a client resolves the values of an environment that it has loaded.
+ * `used` names the outside secrets that the server has sent with it.
+ */
+export function scopeOf(
+  folders: readonly Folder[],
+  variables: ReadonlyMap<string, Variable>,
+  used: readonly string[],
+): Scope {
+  const isDefined = folders.at(-1)?.definition !== undefined;
+  // A secret in a subfolder may belong to a nested environment. Only the server knows, so such a
+  // secret counts as inside only if the server has listed it.
+  const contains = (name: string): boolean =>
+    folders.some(({ prefix, secrets }) =>
+      isDefined
+        ? folderOf(name) === prefix || secrets.some((each) => each.name === name)
+        : name.startsWith(prefix),
+    );
+  const declaring = withHiddenUses(folders, used);
+  return {
+    binding: bindingOf(folders, variables),
+    findObjection(secretId, from) {
+      // The end of an ARN may be a suffix or a part of the name. The reader finds out which, and
+      // then checks the name.
+      const names = [secretNameIn(secretId), exactNameIn(secretId, () => undefined)];
+      const isAllowed = names.some(
+        (each) => contains(each) || mayReferOutside(declaring, each, from),
+      );
+      return isAllowed ? undefined : describeOutside(folders, secretId);
+    },
+  };
+}
+
+/**
+ * The server obeys the definition of an included folder even if the caller may not see it. A used
+ * secret that no visible definition lists is in a hidden one. If several folders could have that
+ * definition, none of them gets the secret.
+ */
+function withHiddenUses(folders: readonly Folder[], used: readonly string[]): readonly Folder[] {
+  const [hidden, ...others] = folders.filter(({ definition }) => definition === undefined);
+  if (others.length > 0) return folders;
+  const uses = used.filter((name) => !folders.some((each) => each.definition?.uses.includes(name)));
+  const definition = { include: [], uses, allow: [] };
+  return folders.map((each) => (each === hidden ? { ...each, definition } : each));
 }

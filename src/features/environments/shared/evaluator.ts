@@ -59,10 +59,21 @@ export interface Stored extends Pick<FolderSecret, "name" | "value" | "mark"> {
    * text, except for its length in whole KiB.
    */
   readonly isConcealed?: boolean;
+  /**
+   * The references in the value obey this scope, in place of the evaluator's `binding`. A client
+   * gives each value one, because its values may come from several environments.
+   */
+  readonly scope?: Scope;
 }
 
 interface StoredValue extends Stored {
   readonly value: Content;
+}
+
+/** Selects a part of a secret. A variable's value may be wrapped in JSON: see `wrappedValue`. */
+interface Part {
+  readonly key: string | undefined;
+  readonly isVariable: boolean;
 }
 
 function hasValue(stored: Stored): stored is StoredValue {
@@ -79,6 +90,8 @@ export interface Need {
    * in a template that the caller passed to `render` or `override`.
    */
   readonly from: string | undefined;
+  /** This is the scope that the caller supplied with the secret `from`. */
+  readonly scope?: Scope | undefined;
 }
 
 /**
@@ -91,12 +104,19 @@ export type Steps<Result> = Generator<Need, Result, Stored>;
 /** Redirects a relative reference, found in the secret `from`, to its target in an environment. */
 export type Binding = (reference: Reference, from: string | undefined) => Reference;
 
+/** Says what the references in an environment's stored values mean, and how far they may reach. */
+export interface Scope {
+  readonly binding?: Binding | undefined;
+  /** Returns why the secret `from` may not refer to that name or ARN, or undefined if it may. */
+  readonly findObjection: (secretId: string, from: string) => string | undefined;
+}
+
 interface Observer {
   /**
    * Receives each reference of a template in advance, so that the caller can read them
-   * concurrently.
+   * concurrently. It receives none to which a scope objects.
    */
-  readonly onAhead?: (reference: Reference) => void;
+  readonly onAhead?: (need: Need) => void;
   /** Receives the resolved value of each secret or key that holds text. */
   readonly onResolved?: (stored: Stored, key: string | undefined, value: Content) => void;
   /** Receives each value that a filter has changed, so that the caller can mask that form too. */
@@ -134,15 +154,15 @@ export class Evaluator {
   readonly #naming: Naming;
   readonly #observer: Observer;
   readonly #parsedFields = new Map<Stored, ReadonlyMap<string, string> | undefined>();
-  readonly #resolvedValues = new Map<string, Content>();
+  readonly #resolvedValues = new Map<Scope | undefined, Map<string, Content>>();
   readonly #overrides = new Map<string, Template>();
   readonly #spent = { references: 0, bytes: 0 };
 
   /**
    * `naming` decides how to read a JSON secret whose only key is the last part of its name. Suppose
-   * that `shop/dev/PORT` holds `{"PORT": "80"}`. A reference by that full name gives `80` with the
-   * naming `environment`, and the whole JSON object with the naming `keys`. The relative reference
-   * `./PORT` gives `80` with either naming.
+   * that `shop/dev/PORT` holds `{"PORT": "80"}`. The caller's reference by that full name gives `80`
+   * with the naming `environment`, and the whole JSON object with the naming `keys`. The relative
+   * reference `./PORT`, and any reference in a stored value, gives `80` with either naming.
    */
   constructor(naming: Naming, observer: Observer = {}) {
     this.#naming = naming;
@@ -167,26 +187,31 @@ export class Evaluator {
    * Applies the binding to the template's relative references, and returns the result. It also
    * reports to `onAhead` each reference that has no override.
    */
-  announce(template: Template, from?: string): Template {
+  announce(template: Template, referrer?: Stored): Template {
+    const { name: from, scope } = referrer ?? {};
+    const { binding } = scope ?? this;
     return template.map((part) => {
       if (typeof part === "string") return part;
-      const bound = part.isRelative && this.binding ? this.binding(part, from) : part;
-      if (!this.#overrides.has(nameOf(bound))) this.#observer.onAhead?.(bound);
-      return bound;
+      const reference = part.isRelative && binding ? binding(part, from) : part;
+      const name = nameOf(reference);
+      if (!this.#overrides.has(name) && findObjection(reference, referrer) === undefined) {
+        this.#observer.onAhead?.({ reference, chain: [name], from, scope });
+      }
+      return reference;
     });
   }
 
-  *#render(template: Template, chain: Chain, from: string | undefined): Steps<Content> {
+  *#render(template: Template, chain: Chain, referrer: Stored | undefined): Steps<Content> {
     // Overrides apply only inside other values. If the caller's whole template is one reference,
     // the caller is asking for the stored secret itself.
     const overrides = template.length === 1 && chain.length === 0 ? "ignore" : "apply";
     const parts: Content[] = [];
-    for (const part of this.announce(template, from)) {
+    for (const part of this.announce(template, referrer)) {
       let value: Content;
       if (typeof part === "string") {
         value = part.toWellFormed();
       } else {
-        const unfiltered = yield* this.#follow(part, chain, from, overrides);
+        const unfiltered = yield* this.#follow(part, chain, referrer, overrides);
         value = this.#applyFilter(part, unfiltered, chain);
       }
       this.#spend("bytes", value.length);
@@ -208,11 +233,14 @@ export class Evaluator {
   *#follow(
     reference: Reference,
     outer: Chain,
-    from: string | undefined,
+    referrer: Stored | undefined,
     overrides: "apply" | "ignore",
   ): Steps<Content> {
     this.#spend("references", 1);
     const name = nameOf(reference);
+    const chain = [...outer, name];
+    const objection = findObjection(reference, referrer);
+    if (objection !== undefined) throw new UnresolvedError(chain, objection);
     const override = this.#overrides.get(name);
     const step = `the override of ${name}`;
     // An override may refer to the secret that it replaces. That reference gets the stored value.
@@ -220,7 +248,6 @@ export class Evaluator {
       this.usedOverrides.add(override);
       return yield* this.#render(override, [...outer, step], undefined);
     }
-    const chain = [...outer, name];
     if (outer.includes(name)) {
       const forecast = `its references form a cycle through ${name}`;
       throw new UnresolvedError(chain, "the references form a cycle", forecast);
@@ -230,14 +257,17 @@ export class Evaluator {
     }
     // Yield even if the value is cached, because the caller may allow a reference from one secret
     // and reject the same reference from another.
-    const stored = yield { reference, chain, from };
+    const stored = yield { reference, chain, from: referrer?.name, scope: referrer?.scope };
     if (!hasValue(stored)) return "";
     // The cache key includes the depth. Otherwise a value that was first reached through a short
     // chain would escape the limit on nesting when a longer chain reaches it.
-    const cacheKey = `${outer.length} ${reference.isRelative ? "./" : ""} ${reference.versionId} ${name}`;
-    const value =
-      this.#resolvedValues.get(cacheKey) ?? (yield* this.#resolve(reference, stored, chain));
-    this.#resolvedValues.set(cacheKey, value);
+    const isVariable = reference.isRelative ?? (referrer !== undefined || this.#naming !== "keys");
+    const cacheKey = `${outer.length} ${isVariable} ${reference.versionId} ${name}`;
+    const cache = this.#resolvedValues.get(stored.scope) ?? new Map<string, Content>();
+    this.#resolvedValues.set(stored.scope, cache);
+    const part = { key: reference.key, isVariable };
+    const value = cache.get(cacheKey) ?? (yield* this.#resolve(part, stored, chain));
+    cache.set(cacheKey, value);
     return value;
   }
 
@@ -252,29 +282,29 @@ export class Evaluator {
   }
 
   /** Selects the part of a secret that the reference names, and resolves the references in it. */
-  *#resolve({ key, isRelative }: Reference, stored: StoredValue, chain: Chain): Steps<Content> {
+  *#resolve({ key, isVariable }: Part, stored: StoredValue, chain: Chain): Steps<Content> {
     const selected = key === undefined ? stored.value : this.#readField(stored, key, chain);
     if (typeof selected !== "string") return selected;
-    const meansVariable = key === undefined && (isRelative ?? this.#naming !== "keys");
+    const meansVariable = key === undefined && isVariable;
     const unwrapped = meansVariable ? wrappedValue(stored.name, selected) : undefined;
     const text = (unwrapped ?? selected).toWellFormed();
     const needsExpansion = stored.isResolved !== true && mayRefer(text);
-    const value = needsExpansion ? yield* this.#expand(text, stored.name, chain) : text;
+    const value = needsExpansion ? yield* this.#expand(text, stored, chain) : text;
     this.#observer.onResolved?.(stored, key, value);
     return stored.isConcealed && typeof value === "string" ? standInFor(value) : value;
   }
 
   /**
-   * Replaces the references in `text`, which comes from the secret `from`.
+   * Replaces the references in `text`, which comes from the secret `referrer`.
    *
    * In a JSON object, each string is expanded separately and escaped again, so a password that
    * contains a quote cannot corrupt the object. The rest of the object stays exactly as written.
    */
-  *#expand(text: string, from: string, chain: Chain): Steps<Content> {
+  *#expand(text: string, referrer: Stored, chain: Chain): Steps<Content> {
     const location = `the value of ${lastReference(chain)}`;
     const render = (part: string): Steps<Content> => {
-      const template = inFolder(parseTemplate(part, location), folderOf(from));
-      return this.#render(template, chain, from);
+      const template = inFolder(parseTemplate(part, location), folderOf(referrer.name));
+      return this.#render(template, chain, referrer);
     };
     if (jsonFields(text) === undefined) return yield* render(text);
     let result = "";
@@ -301,6 +331,10 @@ export class Evaluator {
     const bytes = binaryInJson(field);
     return bytes === undefined ? plainValue(field) : contentOf(bytes);
   }
+}
+
+function findObjection({ secretId }: Reference, referrer: Stored | undefined): string | undefined {
+  return referrer?.scope?.findObjection(secretId, referrer.name);
 }
 
 /** A NUL character stays, because no variable may contain one. */

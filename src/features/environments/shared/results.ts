@@ -4,7 +4,7 @@
 // Suppose that `shop/prod/` includes `shared/`, and that `shop/prod/db` is unread. The value of
 // `shared/DB_HOST` is then not reported, because a key `host` in `shop/prod/db` would override it.
 import { nameOf, ResolveError, type Reference } from "../../../contract/references.ts";
-import { isPinned } from "./binding.ts";
+import { isPinned, scopeOf } from "./binding.ts";
 import type { Need } from "./evaluator.ts";
 import { forecastOf, createRenderer } from "./links.ts";
 import type { LoadedFolder } from "./load.ts";
@@ -60,11 +60,22 @@ export function resultsOf(
   const hasDefinition = folders.at(-1)?.definition !== undefined;
   const hasHiddenSecrets = folders.some(({ isPartial }) => isPartial);
   const graph = new ReferenceGraph();
+  const variables = variablesOf(folders);
+  const scope = scopeOf(
+    folders,
+    variables,
+    used.map(({ name }) => name),
+  );
+  /** Says for each value, by its name in the graph, why one of its references is not followed. */
+  const objections = new Map<string, string>();
 
   const resolve = (variable: Variable): Result => {
     const origin: Reference = { secretId: variable.secret.name, key: variable.key };
     const rendered = render(origin, (_, need) => {
       graph.add(need);
+      const { reference, chain, from } = need;
+      const objection = from && scope.findObjection(reference.secretId, from);
+      if (objection) objections.set(chain.at(-2) ?? "", `at ${nameOf(reference)}, ${objection}`);
     });
     const sources = graph.reachableFrom(origin);
     // A hidden secret is one that the listing omits because the caller may not see it. It could be
@@ -74,15 +85,21 @@ export function resultsOf(
       hasDefinition && hasHiddenSecrets && (sources.length > 1 || !variable.isOwn);
     const isDoubtful =
       mayDependOnHidden || sources.some(({ secretId }) => possiblyOverridden.has(secretId));
-    if (rendered instanceof ResolveError) {
-      const problem = isDoubtful ? undefined : forecastOf(rendered);
-      return { ...variable, sources, resolved: undefined, problem };
+    const objection = sources.map((each) => objections.get(nameOf(each))).find(Boolean);
+    if (rendered instanceof ResolveError || objection !== undefined) {
+      const problem = rendered instanceof ResolveError ? forecastOf(rendered) : objection;
+      return {
+        ...variable,
+        sources,
+        resolved: undefined,
+        problem: isDoubtful ? undefined : problem,
+      };
     }
     const isFullyRead = !sources.some((each) => unread.has(nameOf(each)));
     const isCertain = isFullyRead && !isDoubtful && variable.rivals.length === 0;
     return { ...variable, sources, resolved: isCertain ? rendered : undefined, problem: undefined };
   };
-  return new Map(Array.from(variablesOf(folders), ([name, each]) => [name, resolve(each)]));
+  return new Map(Array.from(variables, ([name, each]) => [name, resolve(each)]));
 }
 
 /**

@@ -14,7 +14,7 @@ import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { WorkSlices } from "../../../core/services/work-slices.ts";
 import type { StoredRule } from "../../../generated/record-types.ts";
 import {
-  describeMissingFolders,
+  findMissingFolders,
   enclosingFolders,
   findNeeds,
   listSources,
@@ -124,7 +124,7 @@ function losesIncludedFolder(
         definition: each.definedBy && isThere(each.definedBy) ? each.definition : undefined,
         members: each.members.filter(isThere),
       }));
-      return describeMissingFolders({ ...snapshot, folders }).length;
+      return findMissingFolders({ ...snapshot, folders }).length;
     };
     const before = countMissing((each) => !isAbsentFrom(to, each));
     return countMissing((each) => !isAbsentFrom(to, each) && !isLost(each.name)) > before;

@@ -5,7 +5,7 @@ import type { ResponseOf } from "../../../contract/operations.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import type { Handler } from "../../../core/services/operation-call.ts";
 import {
-  describeMissingFolders,
+  findMissingFolders,
   ownFolder,
   type Version,
   formatOrigin,
@@ -56,7 +56,7 @@ export const getPastEnvironment: Handler<"GetPastEnvironment"> = (call, request)
     if (view === "restore") {
       return { ...common, ...(await findObstacles(timeline, target, { then, now, deleteNew })) };
     }
-    const isEmpty = common.gaps.length === 0 && describeMissingFolders(snapshot).length > 0;
+    const isEmpty = common.gaps.length === 0 && findMissingFolders(snapshot).length > 0;
     const gaps = isEmpty ? ["A folder that it included was empty then."] : common.gaps;
     return { ...common, gaps, variables: listVariables(timeline, then, view) };
   });
@@ -119,11 +119,17 @@ function describeVariable(
 /** The chain is in the order of its references, so only readable values lead to a missing one. */
 function resolve(timeline: Timeline, moment: Moment, variable: Variable): PastVariable {
   const { outline, state } = moment;
-  for (const { name, reference, versionId, isOpen } of outline.chainOf(variable.name).values()) {
+  for (const link of outline.chainOf(variable.name).values()) {
+    const { name, reference, versionId, isOpen } = link;
     const record = state.seen.get(name);
     const missing = record && findMissing(timeline, moment, record, reference);
     if (missing !== undefined) return missing;
     if (record !== undefined && isOpen) timeline.access.quote(record, versionId);
+    const [outside] = link.undeclared;
+    if (outside !== undefined) {
+      const problem = `${name} refers to ${outside}, which the environment had not declared then.`;
+      return { missing: "unresolved", problem };
+    }
   }
   const outcome = outline.outcomeOf(variable.name);
   if (outcome instanceof Error) {

@@ -81,9 +81,8 @@ const awsTypes: Record<Cause, string> = {
 };
 const serverErrors = ({ causes }: Reading): string[] => [...causes].map((each) => awsTypes[each]);
 
-/** The command line follows outside references with the caller's rights. */
 const exitCodes = ({ causes }: Reading): string[] =>
-  causes.has("denied") || causes.has("unresolved") ? ["1"] : [];
+  [...causes].some((each) => each !== "undefined") ? ["1"] : [];
 
 function rejected(error: unknown): Answer {
   const { awsType, name, message } = error as Error & { awsType?: string };

@@ -133,7 +133,11 @@ describe("the batch for changed variables", () => {
         const secretString = String(secrets.find((each) => each.name === secretId)?.value);
         return Promise.resolve({ name: secretId, secretString, versionStages: [] });
       };
-      const resolver = new Resolver({ getSecretValue }, "environment");
+      const resolver = new Resolver(
+        { getSecretValue, getEnvironment: () => assert.fail() },
+        "environment",
+      );
+      resolver.enter([current], variablesOf([current]), []);
       const got = new Map<string, string>();
       for (const [key, { secret, key: field }] of variablesOf([current])) {
         got.set(key, String(await resolver.render([{ secretId: secret.name, key: field }])));
