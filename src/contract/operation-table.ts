@@ -442,7 +442,7 @@ export const publicRows: {
     on: "*",
     action: "secretsmanager:ListSecrets",
     rate: "listSecrets",
-    audit: ["prefix", "source", "check"],
+    audit: ["prefix", "source", "check", "withoutDefinition"],
     nearOnly: false,
   },
   SetEnvironmentProtection: {

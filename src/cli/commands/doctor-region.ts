@@ -5,7 +5,7 @@ import { oneLine } from "../../base/terminal.ts";
 import type { ClientOptions } from "../../client/client.ts";
 import { checkIdleTokens } from "../../contract/health/idle-tokens.ts";
 import { checkShares } from "../../contract/health/shares.ts";
-import { checkEnvironments } from "../../contract/health/environments.ts";
+import { checkEnvironments, checkUndefinedFolders } from "../../contract/health/environments.ts";
 import { errorOf, notChecked, type Finding } from "../../contract/health/finding.ts";
 import {
   healthObstacle,
@@ -94,6 +94,7 @@ export async function environmentFindings(
   using client = await connect(without(briefly(options), "onAnswer"));
   return [
     ...(await checkEnvironments((request) => client.listEnvironments(request))),
+    ...(await checkUndefinedFolders((request) => client.listEnvironments(request))),
     ...(await checkIdleTokens(client)),
     ...(await checkShares((request) => client.listGrants(request))),
   ];

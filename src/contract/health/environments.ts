@@ -8,32 +8,73 @@ import type {
 import { quotedCommand } from "../commands/remedy.ts";
 import { errorOf, notChecked, warningOf, type Finding, type Problem } from "./finding.ts";
 
+type List = (request: ListEnvironmentsRequest) => Promise<ListEnvironmentsResponse>;
+
 /** No page is requested after this time. Listed in docs/reference/health.md. */
 const maxDurationMs = 10_000;
 
 /** Never rejects. Returns no finding if the caller may describe no environment. */
 export async function checkEnvironments(
-  list: (request: ListEnvironmentsRequest) => Promise<ListEnvironmentsResponse>,
+  list: List,
   untilMs = performance.now() + maxDurationMs,
 ): Promise<Finding[]> {
+  const { listed, gaps } = await listAll(list, { check: true }, untilMs);
+  return [...resultsOf(listed), ...gaps].map((each) => ({ check: "environments", ...each }));
+}
+
+/**
+ * Finds undeclared references in the folders that have no definition. It only warns, because such a
+ * secret may be read as a part of a larger folder. Never rejects.
+ */
+export async function checkUndefinedFolders(
+  list: List,
+  untilMs = performance.now() + maxDurationMs,
+): Promise<Finding[]> {
+  // A server of 0.9.0 ignores the field, and lists its environments without a check.
+  const { listed, gaps } = await listAll(list, { withoutDefinition: true }, untilMs);
+  const problems = listed.flatMap(({ prefix = "", check }) =>
+    (check?.undeclared ?? []).map(({ secret, target }) =>
+      warningOf(
+        `${secret} refers to ${target}, which no definition allows.`,
+        /^\/?$/.test(prefix)
+          ? "Store the value in an environment, which can declare that."
+          : adviseDeclaring(quotedCommand("env create", prefix, { use: target })),
+      ),
+    ),
+  );
+  return [...problems, ...gaps].map((each) => ({ check: "environments", ...each }));
+}
+
+async function listAll(
+  list: List,
+  request: ListEnvironmentsRequest,
+  untilMs: number,
+): Promise<{ readonly listed: EnvironmentFolder[]; readonly gaps: Problem[] }> {
   const listed: EnvironmentFolder[] = [];
   const gaps: Problem[] = [];
   try {
     let nextToken: string | undefined;
     do {
-      const page = await list({ check: true, nextToken });
+      const page = await list({ ...request, nextToken });
       listed.push(...page.environments);
       ({ nextToken } = page);
     } while (nextToken !== undefined && performance.now() < untilMs);
     if (nextToken !== undefined) {
-      const last = listed.at(-1)?.prefix ?? "";
-      gaps.push(warningOf(`Time ran out, so the environments after ${last} were not checked.`));
+      const rest = request.check
+        ? `the environments after ${listed.at(-1)?.prefix ?? ""}`
+        : "some folders without a definition";
+      gaps.push(warningOf(`Time ran out, so ${rest} were not checked.`));
     }
   } catch (error) {
     const { code, message } = error as Error & { code?: string };
     if (listed.length > 0 || code !== "access_denied") gaps.push(notChecked(message));
   }
-  return [...resultsOf(listed), ...gaps].map((each) => ({ check: "environments", ...each }));
+  return { listed, gaps };
+}
+
+/** The value's author chose the secret, and may not be allowed to read it. */
+function adviseDeclaring(command: string): string {
+  return `If everyone who may change that value may also have that secret, run ${command}. Otherwise remove the reference.`;
 }
 
 function resultsOf(listed: readonly EnvironmentFolder[]): Problem[] {
@@ -43,10 +84,17 @@ function resultsOf(listed: readonly EnvironmentFolder[]): Problem[] {
     const [problemOf, where] = check.isServerOnly
       ? [warningOf, "through the APIs"]
       : [errorOf, "in this region"];
-    return problemOf(
+    const undeclared = check.undeclared.map(({ secret, target }) =>
+      errorOf(
+        `${secret} refers to ${target}, which ${prefix} has not declared.`,
+        adviseDeclaring(quotedCommand("env update", prefix, { use: target })),
+      ),
+    );
+    const unreadable = problemOf(
       `${prefix} cannot be read ${where}: ${check.problems.join("; ")}${more}.`,
       `For the cause, run ${quotedCommand("secret get", prefix)} as one of its readers.`,
     );
+    return [unreadable, ...undeclared];
   });
   const passed = listed.filter(({ check }) => check?.problems.length === 0);
   if (passed.length > 0) {

@@ -1,15 +1,18 @@
 // The handler of ListEnvironments. It lists the environments under a prefix, or those that include
-// or use one source, and leaves out any whose definition the caller may not see.
+// or use one source, and leaves out any whose definition the caller may not see. For `doctor`, it
+// also lists the folders without a definition that have undeclared references.
 import { PageBudget } from "../../contract/codec.ts";
-import type { ResponseOf } from "../../contract/operations.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { folderOf } from "../../contract/references.ts";
 import type { IndexPlace } from "../../core/machine/state-view.ts";
 import { environmentTerm, sourceTerm } from "../../core/secrets/queries/index-entries.ts";
 import { planUntilApplied } from "../../core/services/change-records.ts";
-import type { Handler } from "../../core/services/operation-call.ts";
+import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import type { NodeReads } from "./cached-reads.ts";
+import { State } from "./planned-batch.ts";
+import { listUndeclared, searchUndefinedFolders } from "./undeclared.ts";
 import { checkEnvironment } from "./problems.ts";
 import {
   findDefinition,
@@ -26,6 +29,9 @@ const checkingMs = 500;
 
 export function listEnvironments({ admission }: NodeReads): Handler<"ListEnvironments"> {
   return async (call, request) => {
+    if (request.withoutDefinition === true) {
+      return admission.run(call.caller, 0, () => listUndefined(call, request));
+    }
     // The empty prefix matches every environment.
     const { prefix: wanted = "", source } = request;
     const listing = { operation: "ListEnvironments", query: [wanted, source] } as const;
@@ -38,7 +44,7 @@ export function listEnvironments({ admission }: NodeReads): Handler<"ListEnviron
     // A check costs as much as an uncached read, so it waits in the same queue.
     const checkInTurn = (folder: string) =>
       admission.run(call.caller, 0, () =>
-        planUntilApplied({}, () => checkEnvironment(call, folder, cache)),
+        planUntilApplied({}, () => checkOne(new State(call, cache), folder)),
       );
     // The cast is safe because this function encrypted the token. The token holds the position of
     // the last environment that was returned, so it reveals nothing about hidden ones.
@@ -75,4 +81,22 @@ export function listEnvironments({ admission }: NodeReads): Handler<"ListEnviron
     }
     return { environments };
   };
+}
+
+async function checkOne(state: State, folder: string) {
+  const check = await checkEnvironment(state, folder);
+  const undeclared = check.problems.length > 0 ? await listUndeclared(state, folder) : [];
+  return { ...check, undeclared };
+}
+
+async function listUndefined(
+  call: OperationCall,
+  { prefix = "", nextToken }: RequestOf<"ListEnvironments">,
+): Promise<ResponseOf<"ListEnvironments">> {
+  const listing = { operation: "ListEnvironments", query: [prefix, "", "undefined"] } as const;
+  // The token is encrypted, so its position does not reveal a secret that the caller cannot see.
+  const start = openPosition(call, listing, nextToken) as IndexPlace | undefined;
+  const untilMs = call.deps.clock.monotonicMs() + checkingMs;
+  const { folders, after } = await searchUndefinedFolders(call, { prefix, start, untilMs });
+  return { environments: folders, nextToken: after && sealPosition(call, listing, after) };
 }

@@ -9,15 +9,14 @@
 // - Neither:         "a secret that you may not describe would not resolve"
 import { RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
-import type { OperationCall } from "../../core/services/operation-call.ts";
 import type { EnvironmentCheck } from "../../generated/public-contract.ts";
-import { State } from "./planned-batch.ts";
+import type { State } from "./planned-batch.ts";
 import { findMissingFolders, Resolution, type Link } from "./resolution.ts";
 import { forecastOf } from "./shared/links.ts";
 import type { Variable } from "./shared/variables.ts";
 import { type Target, type Snapshot, hasDefinition } from "./snapshot.ts";
 import { ReadLimitError } from "./shared/delivery.ts";
-import { isDescribable, Sources, type SourceCache } from "./sources.ts";
+import { isDescribable, Sources } from "./sources.ts";
 import { type Graph, traceChain } from "./graph.ts";
 import { describeWhatItControls, isGuardedInEnvironment } from "./shared/guarded-names.ts";
 import { withoutPeriod } from "../../contract/health/finding.ts";
@@ -68,11 +67,10 @@ export type Purpose = "health" | "plan" | "protection";
 
 /** Checks the present state. The result quotes no part of a value, so no read is audited. */
 export async function checkEnvironment(
-  call: OperationCall,
+  state: State,
   folder: string,
-  cache: SourceCache,
-): Promise<EnvironmentCheck> {
-  const state = new State(call, cache);
+): Promise<Omit<EnvironmentCheck, "undeclared">> {
+  const { call, cache } = state;
   const { read, run } = await inspect(state, folder, "health");
   const messages = [...new Set(Array.from(read.values(), ({ message }) => message))];
   if (messages.length > 0) {

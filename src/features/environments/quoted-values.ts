@@ -4,6 +4,8 @@ import type { Link } from "./resolution.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { unmintedArn } from "../../base/arn.ts";
 
+export type Quoted = Pick<Link, "name" | "versionId" | "isOpen">;
+
 /** Says who wrote a batch's values. It is "proposer" if the caller only reviews or adopts them. */
 export type Author = "caller" | "proposer";
 
@@ -13,7 +15,7 @@ export type Author = "caller" | "proposer";
  */
 export function recordQuoted(
   { deps, caller: { subject } }: OperationCall,
-  quoted: readonly Link[],
+  quoted: readonly Quoted[],
   author: Author,
 ): void {
   // Each `Link` stands for one quoted secret or JSON key, and `isOpen` says that it was decrypted.

@@ -1,7 +1,11 @@
 // What `doctor` and the moves between regions report about each environment.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { checkEnvironments } from "../../../src/contract/health/environments.ts";
+import { secretNameIn } from "../../../src/base/arn.ts";
+import {
+  checkEnvironments,
+  checkUndefinedFolders,
+} from "../../../src/contract/health/environments.ts";
 import { producedKinds } from "../../../src/contract/secret-kinds.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { owningServiceTag } from "../../../src/core/secrets/owning-service.ts";
@@ -25,13 +29,17 @@ describe("the health check of environments", () => {
     shop = await openShop();
   });
 
+  /** Has the names of the secrets that the last check has recorded as read. */
+  let read: string[];
+
   async function check({
     by,
     untilMs,
-  }: { by?: Principal; untilMs?: number } = {}): Promise<string> {
+    run = checkEnvironments,
+  }: { by?: Principal; untilMs?: number; run?: typeof checkEnvironments } = {}): Promise<string> {
     const subject: RequestSubject = {};
     const caller = { ...callerOf(shop.clock, by), subject };
-    const findings = await checkEnvironments(
+    const findings = await run(
       (request) =>
         shop.dispatcher.call(
           "ListEnvironments",
@@ -40,8 +48,13 @@ describe("the health check of environments", () => {
         ) as Promise<ListEnvironmentsResponse>,
       untilMs,
     );
-    assert.equal(subject.reads, undefined);
-    return findings.map(({ status, message }) => `${status}: ${message}`).join("\n");
+    read = (subject.reads ?? []).map(({ arn }) => secretNameIn(arn));
+    const lines = findings.map(({ status, message, remedy }) => {
+      const command = /"holdfast env .*"/.exec(remedy ?? "") ?? [];
+      return [`${status}:`, message, ...command].join(" ");
+    });
+    assert.equal(read.length > 0, lines.join().includes(" refers to "));
+    return lines.join("\n");
   }
 
   it("names no key or reference, and only what the caller may describe", async () => {
@@ -77,29 +90,41 @@ describe("the health check of environments", () => {
     assert.match(await check(), /^ok.*: 1\.$/);
   });
 
-  it("only warns of an environment that the command line can still deliver", async () => {
-    await shop.store(put("outside/KEY"));
-    await shop.store(put("dev/NODE_OPTIONS"), put("dev/A", "{{holdfast:outside/KEY}}"));
+  it("only warns of a guarded name, which a project file may allow", async () => {
+    await shop.store(put("dev/NODE_OPTIONS"));
     assert.match(await check(), /^warning: dev\/ cannot be read through the APIs.*NODE_OPTIONS/);
 
     await shop.store(put("dev/B", "{{holdfast:./GONE}}"));
     assert.match(await check(), /^error: dev\/ cannot be read in this region/);
   });
 
-  it("tells only a reader whether an undeclared reference has a target", async () => {
-    const by = await shop.user(unreadable("outside/"));
-    await shop.store(put("dev/A", "{{holdfast:outside/KEY}}"));
-    const withheld = await check({ by });
-    assert.match(withheld, /^warning/);
-    assert.match(await check(), /^error/);
+  it("names each undeclared reference to a caller who may read it", async () => {
+    await shop.store(
+      put("dev/A", "{{holdfast:out/ONE}}{{holdfast:keys/MAIL}}{{holdfast:out/TWO#k}}"),
+    );
+    const stopped = "error: dev/ cannot be read in this region: dev/A does not resolve.";
+    assert.deepEqual((await check()).split("\n"), [
+      stopped,
+      'error: dev/A refers to out/ONE, which dev/ has not declared. "holdfast env update dev/ --use out/ONE"',
+      'error: dev/A refers to out/TWO, which dev/ has not declared. "holdfast env update dev/ --use out/TWO"',
+    ]);
+    assert.deepEqual(read, ["dev/A"]);
+    assert.equal(await check({ by: await shop.user(unreadable("dev/A")) }), stopped);
+  });
 
-    await shop.store(put("outside/KEY"));
-    assert.equal(await check({ by }), withheld);
-    assert.match(await check(), /^warning/);
-
-    await shop.call("DeleteSecret", { secretId: "outside/KEY" });
-    assert.equal(await check({ by }), withheld);
-    assert.match(await check(), /^error/);
+  it("finds them in folders without a definition, in the values that the caller may read", async () => {
+    await shop.store(
+      put("plain/A", "{{holdfast:./B}}{{holdfast:keys/MAIL}}"),
+      put("plain/B", "{{holdfast:plain/sub/C}}"),
+      put("dev/A", "{{holdfast:keys/MAIL}}"),
+    );
+    const run = checkUndefinedFolders;
+    assert.equal(
+      await check({ run }),
+      'warning: plain/A refers to keys/MAIL, which no definition allows. "holdfast env create plain/ --use keys/MAIL"',
+    );
+    assert.deepEqual(read, ["plain/A"]);
+    assert.equal(await check({ run, by: await shop.user(unreadable("plain/A")) }), "");
   });
 
   it("says what its bounds left out", async () => {
