@@ -42,9 +42,9 @@ export async function environmentVariables(
     // gives the denial.
     const secrets: FolderSecret[] = [];
     for (const each of folder.secrets) {
-      if (!hasUnreadVariables(folder.prefix, each)) secrets.push(each);
-      else
-        secrets.push({ ...each, value: (await resolver.content({ secretId: each.name })).value });
+      const isUnread = hasUnreadVariables(folder.prefix, each);
+      const { value } = isUnread ? await resolver.content({ secretId: each.name }) : each;
+      secrets.push(isUnread ? { ...each, value } : each);
     }
     folders.push({ ...folder, secrets });
   }

@@ -5,6 +5,8 @@ import { buildEnvironment } from "../../../src/cli/run/environment.ts";
 import { Listing } from "../../../src/cli/run/listing.ts";
 import { sourcesOf, type SourceOptions } from "../../../src/cli/run/sources.ts";
 import { Resolver } from "../../../src/client/resolver.ts";
+import { foldersIn } from "../../../src/features/environments/shared/load.ts";
+import { resultsOf } from "../../../src/features/environments/shared/results.ts";
 import { startDevNode, type DevNode } from "../../cli/dev-node.ts";
 import { runHoldfast } from "../../cli/run-holdfast.ts";
 import { storeAll } from "../../support/defined-environment.ts";
@@ -105,6 +107,12 @@ describe("the client's resolver", () => {
 
   it("follows no undeclared reference in the past either", () =>
     fails(`export - -e plain/ --at ${new Date().toJSON()}`, /had not declared/));
+
+  it("shows an undeclared reference as a problem in the console", async () => {
+    const response = await node.client.getEnvironment({ folders: ["plain/"], view: "sources" });
+    const banner = resultsOf(foldersIn(response), []).get("BANNER");
+    assert.match(String(banner?.problem), /outside the environment/);
+  });
 
   it("starts no program without a variable", () =>
     assert.rejects(run({ environment: "empty/" }).variables, /There is no variable in empty\//));

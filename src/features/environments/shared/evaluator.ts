@@ -160,9 +160,9 @@ export class Evaluator {
 
   /**
    * `naming` decides how to read a JSON secret whose only key is the last part of its name. Suppose
-   * that `shop/dev/PORT` holds `{"PORT": "80"}`. The caller's reference by that full name gives `80`
-   * with the naming `environment`, and the whole JSON object with the naming `keys`. The relative
-   * reference `./PORT`, and any reference in a stored value, gives `80` with either naming.
+   * that `shop/dev/PORT` holds `{"PORT": "80"}`. The caller's reference by that full name gives
+   * `80` with the naming `environment`, and the whole JSON object with the naming `keys`. The
+   * relative reference `./PORT`, and any reference in a stored value, gives `80` with either.
    */
   constructor(naming: Naming, observer: Observer = {}) {
     this.#naming = naming;

@@ -182,7 +182,14 @@ class Comparison {
     };
     // Its first message says that it has rendered the template, or has failed to.
     const done = new AbortController();
-    const log = pino({}, { write: () => void done.abort() });
+    const log = pino(
+      {},
+      {
+        write: () => {
+          done.abort();
+        },
+      },
+    );
     const templates = new Templates([file], log, new AbortController().signal);
     await templates.run(this.#caller.grpc, done.signal);
     return this.#leakless(templates.areRendered ? readFileSync(destination, "utf8") : undefined);
