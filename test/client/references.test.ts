@@ -127,6 +127,19 @@ describe("references", () => {
     assert.ok(!region.asked.includes("b"));
   });
 
+  it("reach a leased login, unless the resolver is one of get or export", async () => {
+    const region = regionWith({ "f/USER": "{{holdfast:./db#username}}" });
+    region.put("f/db", "lease-abcdefg-9000000000-0000000001", '{"username":"hf_1"}');
+    const source = {
+      getSecretValue: region.getSecretValue.bind(region),
+      getEnvironment: () => assert.fail(),
+    };
+
+    assert.equal(await rendered("{{holdfast:f/USER}}", region), "hf_1");
+    const strict = new Resolver(source, "environment", "reject");
+    await assert.rejects(strict.render([{ secretId: "f/USER" }]), /that secret is leased/);
+  });
+
   it("name a cycle", async () => {
     const region = regionWith({ "f/a": "{{holdfast:f/b#k}}", "f/b": '{"k":"{{holdfast:f/a}}"}' });
 
