@@ -114,7 +114,7 @@ describe("an environment that is read by its folder's name", () => {
   it("is not resolved again, unlike a stored secret whose name ends with a slash", async () => {
     const { id, store } = await application("text");
     const text = "{{holdfast:shop/text/port}}";
-    await store({ "stored/": JSON.stringify({ TEXT: text }) });
+    await store({ "stored/": JSON.stringify({ TEXT: "{{holdfast:shop/text/stored/#N}}", N: 1 }) });
     const stdin = `{{holdfast:${id}#TEXT}} {{holdfast:shop/text/stored/#TEXT}} {{holdfast:${id}}}`;
 
     const { stdout, stderr } = await runHoldfast(["inject", "-"], { ...node, stdin });
