@@ -392,7 +392,7 @@ function requireSomething({ secrets, entries }: Contents, { from }: ExportOption
   const hasValue = secrets.some(({ name }) => definedFolder(name) === undefined);
   if (hasValue || from !== undefined || entries.length > 0) return;
   throw new TransferError(
-    "There is no secret to export, and no variable",
+    "There is no secret and no variable to export",
     `Run ${quotedCommand("secret list")} to see the secrets.`,
   );
 }

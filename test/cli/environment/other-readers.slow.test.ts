@@ -42,7 +42,7 @@ describe("values that move between Holdfast and other programs", () => {
   it("are named if an import keeps a command or a variable as text", async () => {
     const space = Workspace.project(node);
     const commands = ["A=$(z)", '  B = "#$(z)"', 'C="1\n`z`"'];
-    const others = ['D: "#$z"', "E=z$1", "F='$(z) $z'", "G=1 # $(z) $z", "H=${A}"];
+    const others = ['D="#$z"', "E=z$1", "F='$(z) $z'", "G=1 # $(z) $z", "H=${A}"];
     space.write(".env", [...commands, ...others].join("\n"));
     const named = async (flags: string, note: string) => {
       const plan = await space.ok(`import .env --dry-run${flags}`);
