@@ -87,7 +87,7 @@ describe("holdfast run in a project", () => {
     assert.equal(inherited.stdout, "c,,\n");
     assert.match(inherited.stderr, /Not using .* because --resolve-inherited names/);
     assert.deepEqual(await run("--from other"), { ending: 0, stdout: ",,c\n", stderr: "" });
-    assert.deepEqual(await run("--no-project"), { ending: 0, stdout: ",,\n", stderr: "" });
+    await assertRejected("--no-project", /no option names a secret/);
   });
 
   it("needs a file for --environment, and a default among several", async () => {
@@ -168,7 +168,8 @@ describe("holdfast run in a project", () => {
   });
 
   it("does not read the secret of an overridden variable", async () => {
-    const flags = "--resolve-inherited --env A=missing --from missing#B --set A=1 --set B= --set C=3";
+    const flags =
+      "--resolve-inherited --env A=missing --from missing#B --set A=1 --set B= --set C=3";
 
     assert.equal((await run(flags, { C: "{{ holdfast:missing }}" })).stdout, "1,,3\n");
   });

@@ -27,6 +27,7 @@ describe("giving secrets to a program", () => {
       nul: "hunter2\0",
       loop: "{{holdfast:loop}}",
     };
+    writeFileSync(join(node.folder, "plain.env"), "A=1\n");
     for (const [name, secretString] of Object.entries(secrets)) {
       await node.client.createSecret({ name, secretString });
     }
@@ -120,6 +121,17 @@ describe("giving secrets to a program", () => {
       });
     }
 
+    it("takes inherited references as its only source, if the flag is given", async () => {
+      const [inherited, script] = [{ ECS: `${arn}:password::` }, "echo $ECS"];
+
+      const unflagged = await finished(runLine("", script), inherited);
+      const flagged = await finished(runLine("--no-mask --resolve-inherited", script), inherited);
+      const without = await finished(runLine("--resolve-inherited", script));
+
+      assert.deepEqual([unflagged.ending, flagged.stdout, without.ending], [2, "s3cret/pw\n", 2]);
+      assert.match(unflagged.stderr, /in ECS, add --resolve-inherited/);
+    });
+
     it("sets a loader variable that is named explicitly", async () => {
       const flags = "--from loader --env NODE_PATH=loader#NODE_PATH";
 
@@ -133,13 +145,13 @@ describe("giving secrets to a program", () => {
         "$@" login --profile staging --token-file staging.token >&2; "$@" login --profile prod >&2
         "$@" profile use prod >&2
         who() { "$@" access whoami -o json | grep -om1 'user/[a-z]*' || echo nobody; }
-        who "$@" run -- "$@"
+        who "$@" run --env-file plain.env -- "$@"
         unset HOLDFAST_TOKEN HOLDFAST_ENDPOINT
-        who "$@" run --token-file staging.token -- "$@"
-        who "$@" run --profile staging -- "$@"
-        HOLDFAST_PROFILE=staging who "$@" run -- "$@"
-        who "$@" run -- "$@"
-        who "$@" run --token-file staging.token -- "$@" --profile prod`);
+        who "$@" run --env-file plain.env --token-file staging.token -- "$@"
+        who "$@" run --env-file plain.env --profile staging -- "$@"
+        HOLDFAST_PROFILE=staging who "$@" run --env-file plain.env -- "$@"
+        who "$@" run --env-file plain.env -- "$@"
+        who "$@" run --env-file plain.env --token-file staging.token -- "$@" --profile prod`);
 
       const expected = "nobody nobody user/staging user/staging user/admin user/admin";
       assert.equal(stdout.trim().replaceAll("\n", " "), expected, stderr);
@@ -193,9 +205,11 @@ describe("giving secrets to a program", () => {
         "ulimit -c 0; kill -SEGV $$",
       ];
       const endings = [];
-      for (const script of scripts) endings.push((await finished(runLine("", script))).ending);
+      for (const script of scripts) {
+        endings.push((await finished(runLine("--env-file plain.env", script))).ending);
+      }
       for (const program of ["no-such-program", node.folder]) {
-        endings.push((await finished([...holdfast, "run", "--", program])).ending);
+        endings.push((await finished([...holdfast, "run", "--from", "db", "--", program])).ending);
       }
 
       assert.deepEqual(endings, [42, "SIGKILL", "SIGPIPE", "SIGUSR1", "SIGSEGV", 127, 126]);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { startDevNode, type DevNode } from "./dev-node.ts";
+import { Workspace } from "./environment/workspace.ts";
 import { runHoldfast, type Run } from "./run-holdfast.ts";
 
 describe("what holdfast run guards against", () => {
@@ -41,6 +42,38 @@ describe("what holdfast run guards against", () => {
     assert.equal(stdout, `${Object.values(inherited).join("\n")}\n`);
     assert.match(stderr, /^holdfast: .* TITLE, MALFORMED\. .*--resolve-inherited.*\n$/);
     assert.doesNotMatch(stderr, /Fix|password/);
+  });
+
+  it("starts nothing without a source", async () => {
+    for (const flags of ["--no-project", "--set A=1 --overrides-if-exists .env.local"]) {
+      const { exitCode, stderr } = await holdfast(`run ${flags} -- ./absent`);
+
+      assert.equal(exitCode, 2, flags);
+      assert.match(stderr, /"holdfast setup APPLICATION".* -e /);
+    }
+  });
+
+  it("applies personal overrides only to the default environment", async () => {
+    const space = Workspace.project(node);
+    await space.store({ "dev/A": "dev", "prod/A": "prod" });
+    space.write(".env.local", "A=mine\n");
+
+    assert.match(await space.typed("get A -e dev"), /mine$/);
+    assert.equal(await space.typed("get A -e prod"), "prod");
+  });
+
+  it("applies no personal override to a protected environment, also offline", async () => {
+    const space = Workspace.project(node);
+    await space.store({ "dev/A": "stored", "dev/B": "b{{holdfast:./A}}" });
+    await space.typed("env create APP/dev/ --yes");
+    await space.typed("env update APP/dev/ --offline 7d --yes");
+    await space.typed("env update APP/dev/ --protect --yes");
+    space.write(".env.local", "A=mine\nC=mine\n");
+
+    assert.match(await space.typed("get B"), /is protected[^]*bstored$/);
+    assert.doesNotMatch(await space.typed("list --show-values"), /mine/);
+    assert.deepEqual(await space.variables(), { A: "stored", B: "bstored" });
+    assert.deepEqual(await space.variables("--offline"), { A: "stored", B: "bstored" });
   });
 
   it("fails if it masks a value in what may be data, and names the variable", async () => {

@@ -228,7 +228,9 @@ describe("the executable", () => {
     await first.output("printf a-long-secret-value | holdfast secret create long --value-stdin");
     const gate = join(laptop.home, "gate");
     execFileSync("mkfifo", ["-m", "666", gate]);
-    const late = laptop.start(`holdfast run --mask --env V=long -- sh -c '(cat gate; echo "is $V") &'`);
+    const late = laptop.start(
+      `holdfast run --mask --env V=long -- sh -c '(cat gate; echo "is $V") &'`,
+    );
     await once(late.child, "exit");
 
     writeFileSync(gate, "the value ");
@@ -244,7 +246,7 @@ describe("the executable", () => {
     await first.output("printf a-dumped-value | holdfast secret create dumped --value-stdin");
 
     const printed = await first.output(
-      "{ holdfast run --env V=dumped -- printenv V > "$HOME/dump" || echo failed $?; } 2>&1",
+      '{ holdfast run --env V=dumped -- printenv V > "$HOME/dump" || echo failed $?; } 2>&1',
     );
 
     assert.match(printed, /the value of V .*\nfailed 1/);

@@ -358,7 +358,7 @@ export function givenSettings(command: Command, environment = shellSettings(comm
   // An option that is empty by mistake must not fall back to another region or identity.
   if (endpoint === "") throw new SettingsError("--endpoint is empty: expected host:port");
   if (token?.length === 0) throw new SettingsError("The file of --token-file is empty");
-  const settings = {
+  const settings: Settings = {
     ...environment,
     // An explicit endpoint means that region only.
     ...(endpoint !== undefined && { HOLDFAST_ENDPOINT: endpoint, HOLDFAST_OTHER_REGIONS: "" }),

@@ -27,6 +27,7 @@ import { splitIntoBatches } from "../core/batches.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
 import { printWarning, printEachWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
+import { takesPersonalOverrides } from "../run/personal-overrides.ts";
 import { attempt } from "../core/attempt.ts";
 import { labelOf } from "../run/project.ts";
 import { checkVariables, forceAdvice, rethrowAsRejected } from "./checked-batch.ts";
@@ -349,10 +350,11 @@ function remedyFor(session: Session, { name, obstacle, source }: Step, choices: 
 }
 
 export function warnOfOverrides(
-  { environment }: Session,
+  { environment, folders }: Session,
   steps: readonly Pick<Step, "name">[],
   self: Command,
 ): void {
+  if (!takesPersonalOverrides(folders)) return;
   const [local] = attempt(() => projectOverrides(environment, { kind: "own", tokens: [] })) ?? [];
   const names = steps
     .map(({ name }) => name)

@@ -16,12 +16,16 @@ import { printWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
 import { embedded, type EnvFile } from "../run/environment.ts";
 import { overrideVariable } from "../../features/environments/shared/binding.ts";
-import { environmentOf, labelOf, type Environment } from "../run/project.ts";
+import { applicableOverrides } from "../run/personal-overrides.ts";
+import { environmentOf, labelOf } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 
-function overridesOf(environment: Environment): EnvFile {
-  const [local] = projectOverrides(environment, { kind: "own", tokens: [] });
+/** `files` are the project's personal overrides. */
+function overridesOf(files: readonly EnvFile[], { folders }: Session, self: Command): EnvFile {
+  const [local] = applicableOverrides(files, folders, (warning) => {
+    printWarning(warning, self);
+  });
   return local ?? { file: "", variables: {} };
 }
 
@@ -43,10 +47,12 @@ export async function get(
   self: Command,
 ): Promise<Output> {
   const environment = await environmentOf(options.environment);
-  const { file, variables } = overridesOf(environment);
-  const only = Object.keys(variables).length === 0 && { only: name };
-  const needs = { only: name.slice(0, 1_024), overridden: Object.keys(variables) };
+  const files = projectOverrides(environment, { kind: "own", tokens: [] });
+  const personal = files.flatMap(({ variables }) => Object.keys(variables));
+  const only = personal.length === 0 && { only: name };
+  const needs = { only: name.slice(0, 1_024), personal };
   using session = await openEnvironment({ ...environment, ...only, needs }, "read", self);
+  const { file, variables } = overridesOf(files, session, self);
   const overrides = applyOverrides(session, { file, variables });
   const own = overrides.get(name);
   const isMissing = own === undefined && !session.variables.has(name);
@@ -84,9 +90,10 @@ export async function list(
   self: Command,
 ): Promise<Output> {
   const environment = await environmentOf(options.environment);
-  const local = overridesOf(environment);
+  const files = projectOverrides(environment, { kind: "own", tokens: [] });
   const level = options.showValues ? "read" : "list";
   using session = await openEnvironment(environment, "read", self, level);
+  const local = overridesOf(files, session, self);
   if (options.showValues) await session.requireReadable();
   // Someone who proposes changes may be allowed to list only the environment's own folder.
   const hasGaps = session.warnOfGaps(self, session.folders.slice(-1));

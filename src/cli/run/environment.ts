@@ -33,6 +33,7 @@ import {
   type ListingDeps,
 } from "./listed-variables.ts";
 import type { Listing } from "./listing.ts";
+import { applicableOverrides } from "./personal-overrides.ts";
 import type { Environment } from "./project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -93,11 +94,8 @@ export async function buildEnvironment(
     home === undefined ? variable : { ...variable, template: inFolder(variable.template, home) };
   const named = [...variablesIn(sources.files), ...sources.explicit.map(explicit)].map(anchored);
   const imported = await importedVariables(sources, reader);
-  const flagged = new Set([...named, ...imported].map(({ name }) => name));
-  const personal = variablesIn(sources.local).filter(({ name }) => !flagged.has(name));
   const overrides = new Map(
     [
-      ...personal,
       ...variablesIn(sources.overrides),
       ...sources.values.map(({ key, value }) => ({
         name: key,
@@ -114,10 +112,16 @@ export async function buildEnvironment(
     // The same key may already be there with a filter.
     if (chosen.get(name)?.origin !== origin) choose(chosen, variable);
   }
-  const needs = { overridden: [...chosen.keys(), ...overrides.keys()] };
+  const overridden = [...chosen.keys(), ...overrides.keys()];
+  const needs = { overridden, personal: variablesIn(sources.local).map(({ name }) => name) };
   const stored = environment
     ? await environmentVariables({ ...environment, needs }, reader)
     : new Map<string, StoredVariable>();
+  // Personal overrides alone do not make an empty environment one that a program can start with.
+  if (stored.size + overridden.length === 0) requireInheritedSource(sources);
+  for (const variable of personalVariables(sources, listing, new Set(overridden))) {
+    overrides.set(variable.name, anchored(variable));
+  }
   for (const variable of stored.values()) {
     const { name } = variable;
     const own = chosen.get(name) ?? overrides.get(name);
@@ -125,9 +129,6 @@ export async function buildEnvironment(
     if (own === undefined) chosen.set(name, harmless(variable, sources));
     else overrideVariable(variable, overrides.get(name)?.template ?? [], resolver);
   }
-  // Personal overrides alone do not make an empty environment one that a program can start with.
-  const isEmpty = chosen.size + stored.size + overrides.size === personal.length;
-  if (isEmpty && !sources.resolveInherited) throw noVariables(environment);
   applyOverrides(chosen, overrides, resolver);
   for (const variable of inheritedVariables(sources, chosen)) chosen.set(variable.name, variable);
   await requireSecrets(
@@ -168,6 +169,25 @@ function applyOverrides(
   for (const [name, variable] of overrides) chosen.set(name, variable);
 }
 
+function requireInheritedSource({ resolveInherited, inherited, environment }: Sources): void {
+  if (resolveInherited && inheritedReferences(inherited).length > 0) return;
+  throw noVariables(environment);
+}
+
+/** `taken` are the variables that an option has set, which wins over the project's file. */
+function personalVariables(
+  { local, warn }: Sources,
+  { folders }: Listing,
+  taken: ReadonlySet<string>,
+): Variable[] {
+  const files = applicableOverrides(local, folders, warn);
+  for (const { file, variables } of files) {
+    const names = Object.keys(variables).join(", ");
+    if (names !== "") warn(`"${file}" overrides ${names}.`);
+  }
+  return variablesIn(files).filter(({ name }) => !taken.has(name));
+}
+
 function variablesIn(files: readonly EnvFile[]): Variable[] {
   return files.flatMap(({ file, variables }) =>
     Object.entries(variables).map((entry) => embedded(entry, `"${file}"`)),
@@ -188,13 +208,19 @@ function inheritedVariables(sources: Sources, chosen: ReadonlyMap<string, unknow
   const all = Object.entries(withoutOwnCredentials(sources.inherited, sources.tokens));
   const entries = all.filter(([name]) => !chosen.has(name));
   if (sources.resolveInherited) return entries.map((entry) => embedded(entry, origin));
-  const names = entries.filter(looksLikeReference).map(([name]) => name);
+  const names = inheritedReferences(Object.fromEntries(entries));
   if (names.length > 0) {
     sources.warn(
       `Not resolving what looks like a reference in ${names.join(", ")}. If you trust every inherited variable, add --resolve-inherited.`,
     );
   }
   return entries.map(([name, value]) => ({ name, template: [value], origin }));
+}
+
+/** The names of the inherited variables that --resolve-inherited is for. */
+export function inheritedReferences(inherited: NodeJS.ProcessEnv): string[] {
+  const entries = Object.entries(withoutOwnCredentials(inherited, []));
+  return entries.filter(looksLikeReference).map(([name]) => name);
 }
 
 /** Whether the variable refers to a secret, or tries to. */

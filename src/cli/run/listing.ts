@@ -22,11 +22,12 @@ import type {
 } from "../../generated/public-contract.ts";
 import { isCallError } from "../core/errors.ts";
 import { partialNotice, type PartialNotice } from "../core/partial-list.ts";
+import { requestEnvironment, type EnvironmentRequest } from "./personal-overrides.ts";
 import { requireListedFolders, type Environment } from "./project.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
 import { warnOfDefault } from "./token-mismatch.ts";
 
-type Loader = (request: GetEnvironmentRequest) => Promise<GetEnvironmentResponse>;
+type Loader = (request: EnvironmentRequest) => Promise<GetEnvironmentResponse>;
 
 const batchSize = 20;
 
@@ -40,6 +41,7 @@ export class Listing implements ReferenceSource {
   readonly client: HoldfastClient;
   /** Of the last environment that was loaded. */
   watchPrefixes: readonly string[] = [];
+  folders: readonly LoadedFolder[] = [];
   /** Names the outside secrets that came with the last environment. */
   used: readonly string[] = [];
   /** This is set if a service token has loaded the default environment, which is not its own. */
@@ -52,7 +54,10 @@ export class Listing implements ReferenceSource {
   #mayBatch: Promise<boolean> | undefined;
   readonly #load: Loader;
 
-  constructor(client: HoldfastClient, load: Loader = (request) => client.getEnvironment(request)) {
+  constructor(
+    client: HoldfastClient,
+    load: Loader = (request) => requestEnvironment(client, request),
+  ) {
     this.#load = load;
     this.client = client;
   }
@@ -76,6 +81,7 @@ export class Listing implements ReferenceSource {
       });
     }
     const folders = foldersIn(response);
+    this.folders = folders;
     requireListedFolders(environment, folders);
     this.#wasDefined = folders.at(-1)?.definition !== undefined;
     for (const { secrets } of folders) this.#note(secrets);

@@ -11,7 +11,6 @@ import { foldersIn } from "../../features/environments/shared/load.ts";
 import { variablesOf } from "../../features/environments/shared/variables.ts";
 import { nameOf, ResolveError } from "../../contract/references.ts";
 import type {
-  GetEnvironmentRequest,
   GetEnvironmentResponse,
   GetSecretValueRequest,
   GetSecretValueResponse,
@@ -30,6 +29,7 @@ import {
   writeCopy,
   type CopyFile,
 } from "./offline-files.ts";
+import { overriddenIn, requestEnvironment, type EnvironmentRequest } from "./personal-overrides.ts";
 
 interface Copy {
   readonly response: GetEnvironmentResponse;
@@ -108,25 +108,22 @@ export class OfflineCopy {
   }
 
   /** Only the first call can return the copy: a running program already has values. */
-  async load(
-    client: HoldfastClient,
-    request: GetEnvironmentRequest,
-  ): Promise<GetEnvironmentResponse> {
-    const { overridden = [] } = request;
+  async load(client: HoldfastClient, request: EnvironmentRequest): Promise<GetEnvironmentResponse> {
     const all = listCopies("");
     const files = all.filter(({ name }) => name.startsWith(this.#prefix));
-    const open = (): Opened | string => this.#open(files, overridden);
+    const open = (): Opened | string => this.#open(files, request);
     [this.#fresh, this.#opened] = [undefined, undefined];
     try {
       if (this.#use === "always") return this.#replay(open(), "");
-      const reading = client.getEnvironment(request);
+      const reading = requestEnvironment(client, request);
       const found = await (files.length === 0 ? reading : this.#orCopy(reading, open));
       const silence = `No response from ${this.clientOptions.endpoints.join(", ")}. `;
       if ("savedAt" in found) return this.#replay(found, silence);
       const periodMs = periodOf(found);
       deleteCopies(files.filter((file) => file.periodMs !== periodMs));
       if (periodMs > 0) {
-        this.#fresh = { response: found, overridden: among(found, overridden), reads: [] };
+        const overridden = among(found, overriddenIn(found.folders, request));
+        this.#fresh = { response: found, overridden, reads: [] };
       }
       return found;
     } catch (error) {
@@ -169,8 +166,8 @@ export class OfflineCopy {
   }
 
   /** The latest usable copy, or else a message that says why there is none. */
-  #open(files: readonly CopyFile[], overridden: readonly string[]): Opened | string {
-    const outcomes = files.map((file) => openCopy(file, overridden));
+  #open(files: readonly CopyFile[], request: EnvironmentRequest): Opened | string {
+    const outcomes = files.map((file) => openCopy(file, request));
     const best = outcomes.find((each) => typeof each === "object") ?? outcomes[0];
     if (best === undefined) {
       return `There is no offline copy of ${this.#folder} for this server and identity`;
@@ -291,13 +288,14 @@ function textOf(copy: Copy): string {
 }
 
 /** Returns what is wrong with it instead. */
-function openCopy(file: CopyFile, overridden: readonly string[]): Opened | string {
+function openCopy(file: CopyFile, request: EnvironmentRequest): Opened | string {
   const text = decryptCopy(file);
   if (text === undefined) return "is damaged, or was made for another identity or machine";
   if (isExpired(file)) return "has expired";
   const copy = JSON.parse(text, (key, value: unknown) =>
     key === "secretBinary" ? Buffer.from(String(value), "base64") : value,
   ) as Copy;
+  const overridden = overriddenIn(copy.response.folders, request);
   const lacking = copy.overridden.filter((name) => !overridden.includes(name));
   if (lacking.length === 0) return { ...copy, savedAt: file.savedAt };
   return `was made with overrides for ${lacking.join(", ")}, so it needs them too`;

@@ -3,7 +3,6 @@ import { lstatSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { folderRule } from "../../contract/environment-definition.ts";
 import { folderNamed, type Folder } from "../../features/environments/shared/variables.ts";
-import type { GetEnvironmentRequest } from "../../generated/public-contract.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
 import {
@@ -16,6 +15,7 @@ import {
   readFound,
 } from "../core/found-file.ts";
 import { attempt } from "../core/attempt.ts";
+import type { EnvironmentRequest } from "./personal-overrides.ts";
 import type { NamedSources, Project } from "./project-file.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -37,14 +37,14 @@ export interface Environment {
   /** Whether its own folder must have a definition. By default, it is optional. */
   readonly definition?: "required" | "optional";
   /** If a command needs values, they are loaded with the folders, from one state. */
-  readonly needs?: Pick<GetEnvironmentRequest, "only" | "overridden">;
+  readonly needs?: Pick<EnvironmentRequest, "only" | "overridden" | "personal">;
   /** The one variable that a command needs. The others may then remain unknown. */
   readonly only?: string;
   /** It is the project's default, and the command named none. */
   readonly isDefault?: true;
   /** The command needs no variable, so no value is read. */
   readonly isUnread?: true;
-  /** The project's file of overrides, which need not exist. */
+  /** The project's file of personal overrides, which need not exist. Only the default has it. */
   readonly overrides?: { readonly root: string; readonly path: string } | undefined;
   /** This is absent if the command names a folder that is not one of the project's. */
   readonly project?: { readonly file: string; readonly allow: readonly string[] };
@@ -89,7 +89,7 @@ export function foldersNamed(project: Project, name: string): readonly string[] 
   return application === undefined ? listed.get(name) : [`${application}${name}/`];
 }
 
-/** An environment of the project, or the flags of `run` that the name means. Throws `UsageError`. */
+/** An environment of the project, or the flags of `run` that a name means. Throws `UsageError`. */
 export function chosenIn(
   { file, project }: FoundProject,
   requested: string | undefined,
@@ -101,7 +101,8 @@ export function chosenIn(
   if (sources !== undefined) return { name, sources };
   const folders = foldersNamed(project, name);
   if (folders === undefined) throw lacking({ file, project }, `environment "${name}"`);
-  const { overrides: path, allow } = project;
+  const { allow } = project;
+  const path = name === project.default ? project.overrides : undefined;
   return {
     name,
     folders,

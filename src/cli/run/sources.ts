@@ -6,7 +6,7 @@ import { oneLine, printErr } from "../../base/terminal.ts";
 import { keyValue, type KeyValue } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
 import { projectOverrides, readEnvFiles, type FileChoices } from "./env-files.ts";
-import { soleReference, type EnvFile, type Sources } from "./environment.ts";
+import { inheritedReferences, soleReference, type EnvFile, type Sources } from "./environment.ts";
 import { nearestFile } from "../core/found-file.ts";
 import type { NamedSources } from "./project-file.ts";
 import {
@@ -48,6 +48,7 @@ export async function sourcesOf(
   const { dialect, envFile, fromFile, overridesIfExists = [] } = options;
   const warn = warnOnce();
   const { environment, older } = await projectSources(options, warn);
+  if ((environment ?? older ?? otherSource(options)) === undefined) throw noSource(options);
   const values = (options.set ?? []).map(plainVariable);
   const kind = environment === undefined ? "foreign" : "own";
   const fileNames = joined(envFile, fromFile);
@@ -57,10 +58,6 @@ export async function sourcesOf(
   const own = { kind: "own", dialect, tokens } as const;
   const named = joined(fileNames, overrideNames);
   const local = environment === undefined ? [] : localOverrides(environment, named, own);
-  for (const { file, variables } of local) {
-    const names = Object.keys(variables).join(", ");
-    if (names !== "") warn(`"${file}" overrides ${names}.`);
-  }
   const variables = Object.entries(older?.env ?? {}).map(([key, value]) => ({ key, value }));
   return {
     warn,
@@ -131,13 +128,7 @@ async function projectFor(
   }
   const reason = otherSource(options);
   const file = nearestFile();
-  if (file === undefined) {
-    if ((reason ?? options.overrides ?? options.overridesIfExists) !== undefined) return undefined;
-    warn(
-      `The program gets no secret, because there is no holdfast.yaml here or above. Run ${quotedCommand("setup", "APPLICATION")}, or name a folder, as in -e shop/dev/.`,
-    );
-    return undefined;
-  }
+  if (file === undefined) return undefined;
   if (reason === undefined) return findProject(undefined, "name it with --project");
   if ((options.from ?? options.fromPrefix) !== undefined) return undefined;
   const found = await findFolderProject();
@@ -146,6 +137,18 @@ async function projectFor(
   return undefined;
 }
 
+function noSource({ project }: SourceOptions): UsageError {
+  const cause =
+    project === false ? "no option names a secret" : "there is no holdfast.yaml here or above";
+  const names = inheritedReferences(process.env).join(", ");
+  const inherited =
+    names && `. To resolve what looks like a reference in ${names}, add --resolve-inherited`;
+  return new UsageError(
+    `Nothing was started, because ${cause}. Run ${quotedCommand("setup", "APPLICATION")}, or name a folder, as in -e shop/dev/${inherited}`,
+  );
+}
+
+/** --set and --overrides are no sources: a program whose project file is missing must not start. */
 function otherSource(options: SourceOptions): string | undefined {
   const { from, fromPrefix, env, envFile, fromFile, resolveInherited } = options;
   const flags = {
@@ -154,7 +157,7 @@ function otherSource(options: SourceOptions): string | undefined {
     env,
     "env-file": envFile,
     "from-file": fromFile,
-    "resolve-inherited": resolveInherited,
+    "resolve-inherited": resolveInherited && inheritedReferences(process.env)[0],
   };
   const [flag] = Object.entries(flags).find(([, list]) => list !== undefined) ?? [];
   return flag && `--${flag} names the secrets`;

@@ -21,6 +21,7 @@ import { Listing } from "./listing.ts";
 import { patternsFor } from "./masking.ts";
 import type { OfflineCopy } from "./offline.ts";
 import { OutputCheck } from "./output-check.ts";
+import { requestEnvironment } from "./personal-overrides.ts";
 import { dieOf } from "./processes.ts";
 import { removeAbandonedFiles, ValueFiles } from "./value-files.ts";
 import { SeenVersions } from "../../client/steady-source.ts";
@@ -75,7 +76,7 @@ class Supervisor {
     this.#plan = plan;
     this.#listing = new Listing(client, async (request) =>
       this.#versions.environment(
-        await (plan.copy?.load(client, request) ?? client.getEnvironment(request)),
+        await (plan.copy?.load(client, request) ?? requestEnvironment(client, request)),
       ),
     );
     this.#versions = new SeenVersions(plan.sources.warn);

@@ -342,14 +342,13 @@ describe("an environment on the command line", () => {
     await space.fails("run -- true", /leads out of the project/);
   });
 
-  it("adds an env file to the project, and says when a program gets no secret", async () => {
+  it("adds an env file to the project", async () => {
     const space = Workspace.project(node);
     await space.ok("set A=1 B=2");
     space.write("more.env", 'B="3"\n');
 
     assert.deepEqual(await space.variables("--env-file more.env"), { A: "1", B: "3" });
     assert.deepEqual(await space.variables("--from APP/dev/A"), { A: "1" });
-    assert.match((await new Workspace(node).type("run -- true")).stderr, /gets no secret/);
   });
 
   it("gives a program all that follows its name", async () => {

@@ -42,7 +42,11 @@ async function transcript({ name, cli, server }: Pairing, seed: number, parent: 
   const head = "version: 2\ndefault: dev\noverrides: .env.local\nenvironments:\n";
   writeFileSync(join(cwd, "holdfast.yaml"), head + lines.join(""));
   const overrides = random.some(variableNames, 0.2).map((each) => `${each}=local-${each}\n`);
-  writeFileSync(join(cwd, ".env.local"), overrides.join(""));
+  // Release 0.5.0 applies the overrides to every environment, and this one only to the default.
+  const withOverrides = (environment: string): string => {
+    writeFileSync(join(cwd, ".env.local"), environment === "dev" ? overrides.join("") : "");
+    return environment;
+  };
 
   const results: object[] = [];
   const type = async (
@@ -61,8 +65,12 @@ async function transcript({ name, cli, server }: Pairing, seed: number, parent: 
   const variable = (): string => random.pick(variableNames);
   const [from = "", to = ""] = random.some(environments, 1);
   for (const caller of [server, user]) {
-    await type(caller, ["run", "-e", random.pick(environments), ...printVariables], given);
-    await type(caller, ["get", "-e", random.pick(environments), variable()], String);
+    await type(
+      caller,
+      ["run", "-e", withOverrides(random.pick(environments)), ...printVariables],
+      given,
+    );
+    await type(caller, ["get", "-e", withOverrides(random.pick(environments)), variable()], String);
   }
   await type(random.pick([server, user]), ["export", "-", "--format", "json", "-e", from], String);
   await type(server, ["set", "-e", from, `${variable()}=${random.value()}`, "--yes"]);
