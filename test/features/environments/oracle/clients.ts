@@ -123,7 +123,9 @@ async function readGrid({ grpc }: Caller, name: string): Promise<Answer> {
   for (const [at, secret] of secrets.entries()) {
     Object.assign(secret, { value: values[at]?.secretString });
     for (const [variable, result] of resultsOf(folders, used)) {
-      if (result.problem !== undefined) return { error: "unresolved", message: result.problem };
+      const { problem: message } = result;
+      const error = message?.includes("outside the environment") ? "outside" : "unresolved";
+      if (message !== undefined) return { error, message };
       if (typeof result.resolved !== "string") continue;
       assert.equal((variables[variable] ??= result.resolved), result.resolved, variable);
       origins[variable] = formatOrigin(result);
