@@ -34,6 +34,7 @@ import { grantView } from "./list-grants.ts";
 import {
   grantHolderName,
   parseReadersFolder,
+  requireNoNestedEnvironment,
   requireShareable,
   shareWarnings,
   unshareWarnings,
@@ -54,6 +55,7 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const share = readersOf === undefined ? undefined : { readersOf, prefix, level };
   if (share !== undefined) requireShareable(share);
   else if (dryRun === true) throw invalid("dryRun", "be set only for a share");
+  if (share !== undefined) await requireNoNestedEnvironment(call, share);
   const warningsOfShare = share ? await shareWarnings(call, share) : [];
   if (dryRun === true) {
     // A dry run must fail where the real call would: in a region that cannot change identities.

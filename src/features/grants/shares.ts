@@ -61,6 +61,27 @@ export function requireShareable({
   if (prefix.startsWith(readersOf)) throw invalid("prefix", "be outside the folder of its readers");
 }
 
+/**
+ * Throws `validation_failed` if a new share would open an environment inside its source. An include
+ * leaves such an environment out, so its readers do not need it. An existing share may be renewed.
+ */
+export async function requireNoNestedEnvironment(
+  call: OperationCall,
+  share: ShareScope & Pick<Share, "level">,
+): Promise<void> {
+  const { access, clock } = call.deps;
+  const exists = access.known
+    .sharesNear(share.readersOf)
+    .filter(({ readersOf, prefix }) => readersOf === share.readersOf && prefix === share.prefix)
+    .some((each) => isInForce(each, clock.now()) && [share.level, "read"].includes(each.level));
+  const nested = exists ? [] : await findOpenedEnvironments(call, share);
+  if (nested.length === 0) return;
+  throw invalid(
+    "prefix",
+    `contain no environment, but has ${someOf(nested)}. Share each environment by itself, or move the shared values to a folder of their own`,
+  );
+}
+
 /** Lists the folders and secrets that a grant opens through shares, as a user writes them. */
 export function alsoOpens({ access, clock }: ServiceDeps, grant: GrantTerms): readonly string[] {
   const derived = access.known.derivedBy(grant, clock.now());
@@ -73,7 +94,6 @@ export async function shareWarnings(
   { readersOf, prefix }: ShareScope,
 ): Promise<readonly string[]> {
   const bypassed = await findBypassedRules(call, prefix);
-  const nested = await findOpenedEnvironments(call, { readersOf, prefix });
 
   const warnings: string[] = [];
   if (bypassed.length > 0) {
@@ -86,7 +106,6 @@ export async function shareWarnings(
       `You may not see ${readersOf}, so Holdfast cannot tell you whether it exists. Check the spelling, because the share applies to any folder of that name.`,
     );
   }
-  if (nested.length > 0) warnings.push(`The share also opens the environments ${someOf(nested)}.`);
   return warnings;
 }
 

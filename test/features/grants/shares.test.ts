@@ -111,17 +111,25 @@ describe("a share", () => {
     }
   });
 
-  it("names the rules that it bypasses and the environments that it opens, also in a dry run", async () => {
+  it("names the rules that it bypasses, also in a dry run", async () => {
     await rule("shared/");
     await rule("other/");
-    await define("shared/eu/", {});
     const request = { holder: readers, level: "read", prefix: "shared/", dryRun: true } as const;
     const { warnings } = await site.node.call("PutGrant", request);
-    assert.match(
-      String(warnings),
-      /bypass the approval rules on shared\/:.*also opens the environments shared\/eu\//,
-    );
+    assert.match(String(warnings), /bypass the approval rules on shared\/:/);
     assert.deepEqual((await site.node.call("ListGrants", { readersOf: "*" })).grants, []);
+  });
+
+  it("cannot open an environment inside its source, unless it exists already", async () => {
+    const request = { holder: readers, level: "read", prefix: "shared/" } as const;
+    await site.node.call("PutGrant", request);
+    await define("shared/eu/", {});
+
+    await site.node.call("PutGrant", request);
+    await assert.rejects(
+      site.node.call("PutGrant", { ...request, holder: "readers/other/" }),
+      /contain no environment, but has shared\/eu\//,
+    );
   });
 
   it("names the environments that need it when it is lowered or revoked", async () => {
