@@ -15,16 +15,17 @@ import {
 } from "../../features/environments/shared/stages.ts";
 import { folderRule } from "../../contract/environment-definition.ts";
 import { folderNamed } from "../../features/environments/shared/variables.ts";
+import { findDefinable } from "../../features/environments/shared/plan-definition.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { loginAddress } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import type { PlanOptions } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
-import { applicationProjectText, folderProjectText, type Project } from "../run/project-file.ts";
+import { projectText, type Project } from "../run/project-file.ts";
 import { projectFileName } from "../core/found-file.ts";
 import { findProject } from "../run/project.ts";
 import { planConversion, planDefinitions, type Application } from "./conversion.ts";
-import { offerToIgnoreOverrides } from "./gitignore.ts";
+import { ignoreOverrides } from "./gitignore.ts";
 import {
   fetchDefinitions,
   emptyDefinition,
@@ -65,7 +66,7 @@ export async function setup(
   // A copy has the protection of its original, so nothing more is offered.
   const offer = copied ? { ...task, protect: options.protect ?? false } : task;
   const protection = await protectProduction(offer, output.definedNames);
-  if (!options.dryRun) await offerToIgnoreOverrides(self);
+  if (!options.dryRun) await ignoreOverrides(self);
   return {
     json: {
       ...output.json,
@@ -145,7 +146,6 @@ async function environmentsIn({ client, prefix, defined }: Application): Promise
 }
 
 interface Defined {
-  /** Empty if no environment has a definition now. */
   readonly names: readonly string[];
   readonly notes: readonly string[];
   readonly effect?: BatchEffect | undefined;
@@ -160,18 +160,28 @@ async function defineMissing(task: Setup): Promise<Defined> {
   );
   const missing = names.filter((name) => !present.includes(name));
   if (missing.length === 0) return { names, notes: [] };
+  const folderOf = (name: string): string => `${prefix}${name}/`;
+  const writable = await findDefinable(client, missing.map(folderOf));
   const wanted = new Map(
-    missing.map((name) => [
-      `${prefix}${name}/`,
-      { ...emptyDefinition, offline: defaultOffline(name) },
-    ]),
+    missing
+      .filter((name) => writable.includes(folderOf(name)))
+      .map((name) => [folderOf(name), { ...emptyDefinition, offline: defaultOffline(name) }]),
   );
-  const batch = await planDefinitions(task, wanted);
+  const denied = `You may not write ${missing
+    .map(folderOf)
+    .filter((each) => !wanted.has(each))
+    .join(", ")}.`;
+  const batch = wanted.size > 0 ? await planDefinitions(task, wanted) : denied;
   if (typeof batch === "string") {
-    if (found.length === 0) await requireWritable(task, [...wanted.keys()]);
-    const notes = [`No definition was made for ${missing.join(", ")}. ${batch}`];
-    return { names: present.length > 0 ? names : [], notes };
+    const note = `No definition was made for ${missing.join(", ")}. ${batch}`;
+    if (present.length > 0) return { names, notes: [note] };
+    throw new CommandFailure(
+      wanted.size > 0 ? "command_failed" : "access_denied",
+      `Nothing was changed: ${prefix} has no environment that you may see or define. ${batch}`,
+      `Check the name, or ask someone who may write ${prefix} to run this command. Until then, name a folder, as in -e ${prefix}dev/.`,
+    );
   }
+  const left = missing.filter((name) => !wanted.has(folderOf(name)));
   const { changes, effect } = batch;
   const folders = [...wanted.keys()].join(", ");
   const summary = `Would define ${folders}.`;
@@ -185,59 +195,34 @@ async function defineMissing(task: Setup): Promise<Defined> {
   return {
     names,
     effect,
-    notes: [dryRun ? summary : `Defined ${folders}.`, ...lines],
+    notes: [
+      dryRun ? summary : `Defined ${folders}.`,
+      ...lines,
+      ...(left.length > 0 ? [`No definition was made for ${left.join(", ")}. ${denied}`] : []),
+    ],
   };
-}
-
-/** A project file is of no use for a new application in which the caller can create nothing. */
-async function requireWritable(
-  { client, prefix }: Setup,
-  folders: readonly string[],
-): Promise<void> {
-  const checks = folders.map((folder) => ({
-    action: "secretsmanager:CreateSecret",
-    resource: `${folder}VARIABLE`,
-  }));
-  if ((await client.checkPermissions({ checks })).allowed.includes(true)) return;
-  throw new CommandFailure(
-    "access_denied",
-    `Nothing was changed: you may not write ${prefix}, and see no environment there`,
-    `Check the name, or ask an administrator for a grant on ${prefix}.`,
-  );
 }
 
 async function fresh(task: Setup): Promise<SetupOutput> {
   const { prefix, found, server, dryRun } = task;
   const defined = await defineMissing(task);
-  const isDefined = defined.names.length > 0;
-  const names = [defined.names, found].find(({ length }) => length > 0) ?? usualEnvironments;
+  const { names } = defined;
   // Production must not become the default by accident.
   const development = names.find(isDevelopment);
   const used = development ?? soleOf(names);
   write(task, () =>
-    isDefined
-      ? applicationProjectText({
-          application: prefix,
-          default: used,
-          overrides: ".env.local",
-          server,
-        })
-      : folderProjectText(
-          names.map((name) => `${prefix}${name}/`),
-          development,
-        ),
+    projectText({ application: prefix, default: used, overrides: ".env.local", server }),
   );
   const next = `Next, run ${quotedCommand("import", ".env")} or ${quotedCommand("set", "NAME=VALUE")}.`;
   const lines = [
     `${dryRun ? "Would write" : "Wrote"} ${projectFileName} for ${found.length > 0 ? "" : "the new application "}${prefix}, with ${names.join(", ")}.`,
     ...defined.notes,
-    ...(isDefined ? [] : ["The file has version 2, which needs no definitions."]),
     used === undefined
       ? "It has no default, so name an environment with -e."
       : `Commands use ${used} unless -e names another.`,
     ...(found.length > 0 ? [] : [next]),
   ];
-  const project = { application: isDefined ? prefix : undefined, default: development };
+  const project = { application: prefix, default: development };
   return result(project, names, lines, effectJson(defined.effect));
 }
 
@@ -287,7 +272,7 @@ async function converted(task: Setup, project: Project): Promise<SetupOutput> {
     application: prefix,
     server,
   };
-  write(task, () => applicationProjectText(next));
+  write(task, () => projectText(next));
   const done = `Converted ${projectFileName} to version 3, with ${names.join(", ")}. Commit it.`;
   return result(next, names, [done], changed);
 }

@@ -1,7 +1,6 @@
 // The format of holdfast.yaml. The file comes with a cloned repository, so it is untrusted: it can
 // only name secrets and variables, and no error quotes it. It is checked without zod, because
 // loading that would make `holdfast run` over a tenth slower.
-import { posix } from "node:path";
 import { TextError } from "../../base/text-file.ts";
 import { lineOfField, parseYaml, yamlText } from "../../base/yaml-text.ts";
 import { ResolveError } from "../../contract/references.ts";
@@ -259,18 +258,8 @@ function describeFault(text: string, { path, message }: FieldError): string {
   return `${line === undefined ? whole : `line ${line}`} ${message}`;
 }
 
-/** The file of version 2 that names each environment after its folder. Throws `TextError`. */
-export function folderProjectText(list: readonly string[], chosen: string | undefined): string {
-  const entries = list.map((folder) => [posix.basename(folder), folder] as const);
-  const environments = Object.fromEntries(entries);
-  const content = { version: 2, default: chosen, overrides: ".env.local", environments };
-  const text = `# Commit this file, but not .env.local. An environment may have several folders: [shared/, own/].\n${yamlText(content)}`;
-  parseProject(text);
-  return text;
-}
-
 /** Throws `TextError`. */
-export function applicationProjectText(project: Omit<Version3, "version">): string {
+export function projectText(project: Omit<Version3, "version">): string {
   const { application, overrides, server } = project;
   const allow = project.allow?.length ? project.allow : undefined;
   const content = { version: 3, application, default: project.default, overrides, allow, server };

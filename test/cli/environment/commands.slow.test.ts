@@ -72,10 +72,10 @@ describe("an environment on the command line", () => {
 
     assert.match(await dev.ok("setup APP/"), /with dev, prod\./);
     const written = readFileSync(join(dev.root, "holdfast.yaml"), "utf8");
-    assert.match(await admin.ok("setup APP"), /already set up.* It lacks APP\/qa\//);
+    assert.match(await admin.ok("setup APP"), /already set up.*Defined APP\/prod\//s);
 
     assert.equal(readFileSync(join(dev.root, "holdfast.yaml"), "utf8"), written);
-    assert.equal(parseProject(written).application, undefined);
+    assert.equal(parseProject(written).application, `${dev.app}/`);
     await dev.fails("setup other", /it exists/);
     await dev.fails("setup APP/dev --force", /looks like one environment/);
     for (const line of ["list -e prod", "get -e prod A", "diff dev prod", "run -e prod true"]) {
@@ -258,7 +258,7 @@ describe("an environment on the command line", () => {
     const admin = Workspace.project(node);
     const stranger = await admin.as("ned");
 
-    await stranger.fails("get A", /Ask an administrator for a grant on/);
+    await stranger.fails("get A", /Ask a manager of APP\/dev\/ for that grant/);
   });
 
   it("runs for a policy without batch reads, and causes no denial", async () => {

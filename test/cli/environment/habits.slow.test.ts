@@ -6,7 +6,6 @@ import { dirname, join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { Background, holdfast } from "../background.ts";
 import { startDevNode, type DevNode } from "../dev-node.ts";
-import { TerminalSession } from "../terminal-session.ts";
 import { Workspace } from "./workspace.ts";
 
 describe("daily habits", () => {
@@ -192,27 +191,16 @@ describe("daily habits", () => {
   });
 
   describe("the overrides file", () => {
-    async function setUp(response: string): Promise<string> {
-      const words = [...holdfast, "setup", space.app, "--no-protect"];
-      await using terminal = new TerminalSession(words, space.environment, space.root);
-      await terminal.shows(/Add \.env\.local to \.gitignore\?/);
-      terminal.type(`${response}\n`);
-      assert.equal(await terminal.exitCode, 0);
-      return fs.readFileSync(join(space.root, ".gitignore"), "utf8");
-    }
-
-    it("is added to .gitignore if the user agrees, but not through a link", async () => {
-      execFileSync("git", ["init", "-q", space.root]);
+    it("is added to .gitignore once, but not through a link", async () => {
       const [other, ignore] = [join(space.root, "other"), join(space.root, ".gitignore")];
       space.write("other", "dist");
       fs.symlinkSync(other, ignore);
-      assert.equal(await setUp("y"), "dist");
+      await space.fails("setup APP --yes", /Cannot add \.env\.local to \.gitignore/);
       fs.renameSync(other, ignore);
 
-      assert.match((await space.type("setup APP --yes")).stderr, /Add \.env\.local to \.gitignore/);
-      assert.equal(await setUp("n"), "dist");
-      assert.equal(await setUp("y"), "dist\n.env.local\n");
-      assert.equal((await space.type("setup APP")).stderr, "");
+      await space.ok("setup APP");
+      await space.ok("setup APP");
+      assert.equal(fs.readFileSync(ignore, "utf8"), "dist\n.env.local\n");
     });
 
     it("is reported if Git tracks it, because .gitignore then has no effect", async () => {

@@ -117,10 +117,11 @@ describe("setting up an application", () => {
     assert.equal(existsSync(projectFile()), false);
   });
 
-  it("still writes the file for a reader of an application without definitions", async () => {
+  it("names the way to a reader of an application without definitions", async () => {
     await space.store({ "dev/A": "1" });
     const { exitCode, output } = await (await space.as("reader", "read APP/")).here("setup APP");
-    assert.equal(exitCode, 0, output);
+    assert.match(output, /ask someone who may write APP\/ to run this command/);
+    assert.equal(exitCode, 1, output);
   });
 
   it("warns of a share that would open a new environment", async () => {

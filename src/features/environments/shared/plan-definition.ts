@@ -102,18 +102,30 @@ export async function planFirstDefinitions(
   client: ApiClient,
   wanted: ReadonlyMap<string, Definition>,
 ): Promise<readonly Change[] | string> {
+  const writable = await findDefinable(client, [...wanted.keys()]);
   const changes: Change[] = [];
   for (const [folder, definition] of wanted) {
-    // Check the permissions first, because a denied call is audited and could raise an alarm.
+    if (!writable.includes(folder)) return `You may not write ${folder}.`;
+    changes.push(await planFirstDefinition(client, folder, definition));
+  }
+  return changes;
+}
+
+/** Returns the folders that the caller may define. A denied call could raise an alarm instead. */
+export async function findDefinable(
+  client: ApiClient,
+  folders: readonly string[],
+): Promise<string[]> {
+  const writable: string[] = [];
+  for (const folder of folders) {
     const checks = ["CreateSecret", "TagResource", "DescribeSecret"].map((action) => ({
       action: `secretsmanager:${action}`,
       resource: definitionName(folder),
     }));
     const { allowed } = await client.checkPermissions({ checks });
-    if (allowed.includes(false)) return `You may not write ${folder}.`;
-    changes.push(await planFirstDefinition(client, folder, definition));
+    if (!allowed.includes(false)) writable.push(folder);
   }
-  return changes;
+  return writable;
 }
 
 /**
