@@ -47,7 +47,7 @@ export interface RestoreOptions extends ApplyPlanOptions {
   readonly at: number;
   readonly skipRotated?: true;
   readonly deleteNew?: true;
-  /** These are the environments of a project file of version 2, which have no definitions. */
+  /** These are the environments that an older project file lists. */
   readonly folderLists?: readonly (readonly string[])[];
 }
 

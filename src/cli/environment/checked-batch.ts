@@ -9,13 +9,14 @@ import type { Session } from "./session.ts";
 /** Without `force`, this function throws if an environment would no longer resolve. */
 export async function checkVariables(
   session: Session,
-  { changes }: Plan,
+  plan: Plan,
   { force }: { readonly force?: true | undefined },
   self: Command,
 ): Promise<Checked> {
-  const { client, home: prefix, definition } = session;
+  const { client, folders, home: prefix } = session;
+  const { changes, definition = session.definition } = plan;
   const mustResolve = force ? undefined : withoutGuarded({ changes, prefix, definition });
-  const options = { lists: await listsAround(session), mustResolve };
+  const options = { lists: await listsAround({ definition, folders, home: prefix }), mustResolve };
   return checkChanges(client, changes, options, self).catch(rethrowAsRejected);
 }
 
@@ -32,15 +33,18 @@ export function rethrowAsRejected(error: unknown): never {
 const maxLists = 100;
 
 /** The plain lists of folders that share this folder: its own, and those of the project. */
-export async function listsAround({ definition, folders, home }: Session): Promise<string[][]> {
+export async function listsAround({
+  definition,
+  folders,
+  home,
+}: Pick<Session, "definition" | "folders" | "home">): Promise<string[][]> {
   // A command that names its folder does not depend on a valid project file.
   const found = await findProject().catch((error: unknown) => {
     if (!(error instanceof UsageError)) throw error;
     return undefined;
   });
-  const lists = [
-    definition ? [] : folders.map(({ prefix }) => prefix),
-    ...(found?.project.listed.values() ?? []),
-  ].filter((list) => list.some((folder) => home.startsWith(folder) || folder.startsWith(home)));
+  const lists = [folders.map(({ prefix }) => prefix), ...(found?.project.listed.values() ?? [])]
+    .filter((list) => definition === undefined || list.at(-1) !== home)
+    .filter((list) => list.some((folder) => home.startsWith(folder) || folder.startsWith(home)));
   return [...new Map(lists.map((list) => [list.join(), [...list]])).values()].slice(0, maxLists);
 }

@@ -26,10 +26,15 @@ export async function edit(options: EnvironmentOptions, self: Command): Promise<
   using first = await openEnvironment(environment, "write", self);
   const file = new DraftFile(clientOptionsOf(self).endpoints, environment.folders.at(-1) ?? "");
   let draft = file.read();
+  // A draft may have rows that someone else wrote, also if they have removed them since.
+  const isResumed = draft !== undefined;
+  const untyped = new Set<string>();
+  const isTyped = (secretId: string): boolean => !isResumed && !untyped.has(secretId);
   for (let problem = ""; ;) {
     const base = problem === "" ? first : await first.reopened();
     base.warnOfGaps(self);
     await base.read();
+    for (const id of [...editableValues(base).values()].flatMap(idsIn)) untyped.add(id);
     const bytes = await editBytes(editorText(base, draft, problem), "variables.env");
     // Also text in another encoding is worth keeping.
     const text = leniently(bytes);
@@ -41,7 +46,7 @@ export async function edit(options: EnvironmentOptions, self: Command): Promise<
     draft = draftIn(text, editableValues(base));
     const kept = keep(file, draft);
     try {
-      const output = await store(base, bytes, options, self);
+      const output = await store(base, bytes, { ...options, isTyped }, self);
       keep(file, undefined);
       return output;
     } catch (error) {
@@ -76,7 +81,7 @@ function keep(file: DraftFile, draft: Draft | undefined): string {
 async function store(
   base: Session,
   bytes: Uint8Array,
-  options: EnvironmentOptions,
+  options: EnvironmentOptions & { readonly isTyped: (secretId: string) => boolean },
   self: Command,
 ): Promise<Output> {
   const [before, after] = [editableValues(base), parsed(bytes, self)];
@@ -109,9 +114,7 @@ async function store(
     );
   }
   await protectRenamed(latest, wanted);
-  const stored = new Set([...before.values()].flatMap(idsIn));
-  const plan = await planFor(latest, wanted, { ...options, isTyped: (id) => !stored.has(id) });
-  return save(latest, plan, options, self);
+  return save(latest, await planFor(latest, wanted, options), options, self);
 }
 
 /** Unrelated variables often have one of these values. */

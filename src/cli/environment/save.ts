@@ -10,18 +10,23 @@ import {
   type Step,
   type Wanted,
 } from "../../features/environments/shared/changes.ts";
+import {
+  planImplicitDefinition,
+  type ImplicitDefinition,
+} from "../../features/environments/shared/implicit-definition.ts";
 import { referencesIn } from "../../features/environments/shared/links.ts";
 import {
   outsideReferences,
+  refuseDeclaration,
   withOutsideChecked,
-  withUses,
+  withDefinition,
   type Presence,
 } from "../../features/environments/shared/outside.ts";
 import {
   isSetting as holdsSetting,
   formatOrigin,
 } from "../../features/environments/shared/variables.ts";
-import { absoluteId, folderOf } from "../../contract/references.ts";
+import { absoluteId } from "../../contract/references.ts";
 import { planLines } from "../changes/plan.ts";
 import { splitIntoBatches } from "../core/batches.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
@@ -30,7 +35,7 @@ import { projectOverrides } from "../run/env-files.ts";
 import { takesPersonalOverrides } from "../run/personal-overrides.ts";
 import { attempt } from "../core/attempt.ts";
 import { labelOf } from "../run/project.ts";
-import { checkVariables, forceAdvice, rethrowAsRejected } from "./checked-batch.ts";
+import { checkVariables, forceAdvice, listsAround, rethrowAsRejected } from "./checked-batch.ts";
 import { offerProposal, propose, sendProposal } from "./propose.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
@@ -38,14 +43,14 @@ import type { BatchEffect } from "../../generated/public-contract.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
 import { breakMessage } from "../../features/environments/shared/effect.ts";
 import { withShares } from "../../features/environments/shared/shares.ts";
-import { missingDefinition, unusedSources } from "./side-effects.ts";
+import { unusedSources } from "./side-effects.ts";
 
 export type Wishes = ReadonlyMap<string, Wanted>;
 
 interface Choices extends Pick<EnvironmentOptions, "force" | "propose"> {
   readonly kmsKey?: string | undefined;
-  /** Whether the caller has just typed a reference to this secret. By default, to none. */
-  readonly isTyped?: (secretId: string) => boolean;
+  /** Whether the caller has just typed this reference in the variable's value. By default, no. */
+  readonly isTyped?: (secretId: string, name: string) => boolean;
 }
 
 export interface SavablePlan extends Plan {
@@ -76,13 +81,19 @@ async function planned(
   const checks = detailActions.map((action) => ({ action: `secretsmanager:${action}`, resource }));
   const allowed = isProposed ? [] : (await session.client.checkPermissions({ checks })).allowed;
   const [mayTag = false, mayUntag = false, mayDescribe = false] = allowed;
-  const plan = planVariableChanges(session.folders, wanted, {
+  const implicit = isProposed ? undefined : await implicitDefinitionOf(session, wanted);
+  const folders = session.folders.map((folder) =>
+    implicit && folder.prefix === session.home
+      ? { ...folder, definition: implicit.definition }
+      : folder,
+  );
+  const plan = planVariableChanges(folders, wanted, {
     marksSettings: isProposed ?? mayTag,
     editsDetails: mayTag && mayUntag && mayDescribe,
     kmsKeyId,
     force,
   });
-  const prefixes = session.folders.map(({ prefix }) => prefix);
+  const prefixes = folders.map(({ prefix }) => prefix);
   const ids = force
     ? []
     : [...wanted.values()].flatMap(({ value }) => outsideReferences(value, prefixes));
@@ -91,13 +102,31 @@ async function planned(
   const steps = plan.steps.map((step) =>
     withOutsideChecked(step, wanted.get(step.name)?.value, presences),
   );
-  const home = session.folders.at(-1);
+  const home = folders.at(-1);
   if (home?.definition === undefined) return { ...plan, steps };
   const typed = new Map<string, readonly string[]>();
   for (const [name, { value }] of wanted) {
-    typed.set(name, await outsideNames(session, idsIn(value).filter(isTyped)));
+    const own = idsIn(value).filter((id) => isTyped(id, name));
+    typed.set(name, await outsideNames(session, own));
   }
-  return withUses({ ...plan, steps }, home, typed);
+  return withDefinition({ ...plan, steps }, home, implicit, typed);
+}
+
+async function implicitDefinitionOf(
+  session: Session,
+  wanted: Wishes,
+): Promise<ImplicitDefinition | undefined> {
+  const { client, folders, home, variables } = session;
+  const writes = [...wanted.values()].some(({ value }) => value !== undefined);
+  // With a definition, a new override would also change the inherited values that refer to it.
+  const overrides = [...wanted.keys()].some(
+    (name) => (variables.get(name)?.prefix ?? home) !== home,
+  );
+  if (session.definition !== undefined || !writes || overrides) return undefined;
+  // One definition cannot serve a project file that lists other folders before this one.
+  const lists = (await listsAround(session)).filter((list) => list.at(-1) === home);
+  if (lists.length > 1) return undefined;
+  return planImplicitDefinition(client, folders, (await client.status()).region);
 }
 
 /** The variables to compare. If the server cannot check a removal, all that could refer to it. */
@@ -115,23 +144,15 @@ export function idsIn(value: Wanted["value"]): string[] {
   return typeof value === "string" ? referencesIn(value).map(({ secretId }) => secretId) : [];
 }
 
-/** The names of those secrets that are no part of the defined environment. */
+/** The names of those secrets that lie outside the environment's folders. */
 async function outsideNames(session: Session, ids: readonly string[]): Promise<string[]> {
-  const { folders, home } = session;
-  const isInside = (name: string): boolean =>
-    folders.some(
-      ({ prefix, secrets }) =>
-        folderOf(name) === prefix || secrets.some((each) => each.name === name),
-    );
+  const isOutside = (name: string): boolean =>
+    !session.folders.some(({ prefix }) => name.startsWith(prefix));
   const names = new Set<string>();
-  for (const id of new Set(ids.map((each) => absoluteId(each, home)))) {
-    if (isInside(id)) continue;
-    const { name, presence } = await lookUp(session, id);
-    // A deeper secret that exists and is no member belongs to a nested environment.
-    const isDeeper = folders.some(({ prefix }) => name.startsWith(prefix));
-    if (!isInside(name) && (!isDeeper || presence === "found")) names.add(name);
+  for (const id of new Set(ids.map((each) => absoluteId(each, session.home)))) {
+    if (isOutside(id)) names.add((await lookUp(session, id)).name);
   }
-  return [...names];
+  return [...names].filter(isOutside);
 }
 
 async function lookUp(
@@ -196,6 +217,11 @@ export async function save(
     return await submit(session, plan, options, self);
   } catch (error) {
     if (options.propose) throw error;
+    if (isConflict(error) && defines(session, plan) && plan.declared?.length === 0) {
+      // Another first write may have defined the folder, and the variables can go in without that.
+      const variablesOnly = { ...plan, changes: plan.changes.slice(1), definition: undefined };
+      return submit(session, variablesOnly, options, self);
+    }
     const offer = await offerProposal(error, session, plan.changes, self);
     return submit(
       session,
@@ -222,11 +248,14 @@ async function submit(
     const shown = reachesOthers(session, effect)
       ? steps.map((step) => settingChange(session, step, plan.wanted))
       : [];
-    return planLines(
+    const lines = planLines(
       rows
         .map((row, at) => ({ ...row, detail: (shown[at] ?? "") + row.detail }))
         .filter(({ action }) => action !== "unchanged"),
     );
+    return defines(session, plan)
+      ? [`define   ${session.home} as an environment`, ...lines]
+      : lines;
   };
   const prompts = !dryRun && !yes && changes.length > 0;
   const Batches = splitIntoBatches(changes).length;
@@ -239,12 +268,13 @@ async function submit(
   };
   if (options.propose && Batches > 0) {
     const { effect } = await sendProposal(session, changes, { dryRun: true, withEffect: true });
+    requireDeclarable(session, plan, effect);
     return propose(session, { changes, effect, lines: linesFor(effect), json }, options, self);
   }
   const { client } = session;
   const checked = await checkVariables(session, plan, options, self);
   const { effect } = checked;
-  printEachWarning(await missingDefinition(session), self);
+  requireDeclarable(session, plan, effect);
   const summary = (verb: string): string => summaryOf(verb, session, made.length, steps.length);
   const { shares, lines, writer } = await consentTo(
     client,
@@ -266,6 +296,17 @@ async function submit(
     json: { ...json, ...effectJson(effect) },
     text: [...lines, summary(dryRun ? "Would change" : "Changed")].join("\n"),
   };
+}
+
+function defines(session: Session, plan: Plan): boolean {
+  return session.definition === undefined && plan.definition !== undefined;
+}
+
+function requireDeclarable({ home }: Session, plan: Plan, effect: BatchEffect | undefined): void {
+  const refusal = refuseDeclaration(plan, home, effect);
+  if (refusal === undefined) return;
+  const { problem, remedy } = refusal;
+  throw new CommandFailure("variable_rejected", `Nothing was changed. ${problem}`, remedy);
 }
 
 function reachesOthers({ home }: Session, effect: BatchEffect | undefined): boolean {

@@ -25,6 +25,8 @@ interface SetOptions extends EnvironmentOptions {
   readonly expires?: string;
   readonly keepValue?: true;
   readonly existing?: "skip" | "overwrite";
+  /** The values of these variables came through a pipe, so someone else may have written them. */
+  readonly piped?: readonly string[];
 }
 
 /** Every round has a winner, so this many concurrent writers all succeed. */
@@ -62,7 +64,11 @@ export async function set(
   return await change(
     prompted.length > 0 ? await session.reopened() : session,
     values,
-    { ...options, generated: options.generate ? bare : [] },
+    {
+      ...options,
+      generated: options.generate ? bare : [],
+      piped: process.stdin.isTTY ? [] : prompted,
+    },
     self,
   );
 }
@@ -167,7 +173,8 @@ function planOf(session: Session, values: Values, options: SetOptions): Promise<
     const wish = options.keepValue ? { value: undefined, keepsValue: true } : { value, isSetting };
     wanted.set(name, { ...wish, details });
   }
-  return planFor(session, wanted, { ...options, isTyped: () => true });
+  const isTyped = (_id: string, name: string): boolean => options.piped?.includes(name) !== true;
+  return planFor(session, wanted, { ...options, isTyped });
 }
 
 /** The values do not depend on what was there, so after a concurrent change they are set again. */

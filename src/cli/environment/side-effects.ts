@@ -1,9 +1,8 @@
-// What a change does to definitions, or leaves in them, that its author would not expect.
+// What a change leaves in a definition that its author would not expect.
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Plan } from "../../features/environments/shared/changes.ts";
 import { definitionName, definitionText } from "../../contract/environment-definition.ts";
 import { isCallError } from "../core/errors.ts";
-import { findEnvironmentFolders } from "../../features/environments/shared/read-definitions.ts";
 import type { Session } from "./session.ts";
 
 /** Each costs a dry run. */
@@ -35,21 +34,4 @@ export async function unusedSources(session: Session, plan: Plan): Promise<reado
     }
   }
   return notes;
-}
-
-/** For the first variables of a folder, in an application whose environments have definitions. */
-export async function missingDefinition({
-  client,
-  home,
-  isBareFolder,
-  variables,
-}: Session): Promise<readonly string[]> {
-  if (!isBareFolder || variables.size > 0) return [];
-  const others = await findEnvironmentFolders(client, {
-    prefix: home.slice(0, home.indexOf("/") + 1),
-  });
-  if (others.length === 0 || others.some((each) => home.startsWith(each))) return [];
-  return [
-    `${home} is a plain folder in this region, not an environment, so it inherits no variables, and AWS clients cannot read it as one secret. To make it one, run ${quotedCommand("env create", home)}.`,
-  ];
 }

@@ -37,6 +37,8 @@ interface Options extends Batch, Pick<EffectContext, "reviewed"> {
 }
 
 export interface ShownEffect {
+  /** It is absent until the dry run has succeeded. */
+  readonly known: BatchEffect | undefined;
   readonly view: ReactNode;
   /** The breaks and lock-outs, which belong beside the button. */
   readonly question: ReactNode;
@@ -102,6 +104,7 @@ export function useBatchEffect(options: Options): ShownEffect {
   const word = mayOverride ? findOverrideWord(effect, context) : undefined;
   const { input, isAccepted } = useAcceptance(harms, asked, word);
   return {
+    known: effect,
     view: viewOf(
       outcome,
       rows.filter((row) => !harms.includes(row)),

@@ -13,14 +13,22 @@ import {
 } from "../../features/environments/shared/changes.ts";
 import {
   outsideReferences,
+  refuseDeclaration,
   withOutsideChecked,
-  withUses,
+  withDefinition,
   type Presence,
 } from "../../features/environments/shared/outside.ts";
+import {
+  planImplicitDefinition,
+  type ImplicitDefinition,
+} from "../../features/environments/shared/implicit-definition.ts";
 import { isSetting } from "../../features/environments/shared/variables.ts";
+import type { BatchEffect } from "../../generated/public-contract.ts";
 import type { ResponseOf } from "../api.ts";
 import { usePropose } from "./propose.tsx";
 import { can } from "../ui/can.ts";
+import { client } from "../ui/client.ts";
+import { useSession } from "../ui/holders.tsx";
 import { useTask } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
@@ -44,6 +52,7 @@ function planOf(
   side: Side,
   presences: ReadonlyMap<string, Presence | undefined>,
   stored: readonly string[],
+  implicit: ImplicitDefinition | undefined,
 ): Plan {
   const { may, primaryRegion } = side;
   const lost =
@@ -55,7 +64,8 @@ function planOf(
     return [name, mayChange ? edit : { ...edit, reason: lost }];
   });
   const wanted = new Map(all.filter(([, { reason }]) => reason === undefined));
-  const { steps, changes } = planVariableChanges([...side.included, side], wanted, {
+  const home = { ...side, definition: implicit?.definition ?? side.definition };
+  const { steps, changes } = planVariableChanges([...side.included, home], wanted, {
     marksSettings: may.tag || isProposed(side),
     editsDetails: may.annotate && !isProposed(side),
     // A reference may follow a rename in another column, so only the dry run can judge it.
@@ -73,7 +83,7 @@ function planOf(
     isTyped ? outsideReferences(value, folders).filter((id) => !stored.includes(id)) : [],
   ]);
   const shown = [...refused, ...checked].filter(({ action }) => action !== "unchanged");
-  return withUses({ steps: shown, changes }, side, new Map(typed));
+  return withDefinition({ steps: shown, changes }, side, implicit, new Map(typed));
 }
 
 interface Plans {
@@ -99,13 +109,25 @@ function usePlans(sides: readonly Side[]): Plans {
   const stored = sides.flatMap(({ variables }) =>
     [...variables.values()].flatMap(({ value }) => outsideReferences(value, [])),
   );
-  const all = edited.map((side) => ({ ...side, ...planOf(side, presences, stored) }));
+  const region = useSession().data?.region;
+  const implicit = useQueries({
+    queries: edited.map((side) => ({
+      queryKey: ["implicit definition", side.prefix, side.definitionVersionId, isProposed(side)],
+      queryFn: async () =>
+        isProposed(side) ? null : ((await planImplicitDefinition(client, [side], region)) ?? null),
+      gcTime: 0,
+    })),
+  });
+  const all = edited.map((side, at) => ({
+    ...side,
+    ...planOf(side, presences, stored, implicit[at]?.data ?? undefined),
+  }));
   const changed = all.filter(({ steps }) => steps.length > 0);
   const proposed = changed.filter(isProposed);
   const saves = proposed.length === 0 || proposed.length < changed.length;
   const plans = saves ? all.filter((plan) => !proposed.includes(plan)) : proposed.slice(0, 1);
   const later = proposed.filter((plan) => !plans.includes(plan)).map(({ prefix }) => prefix);
-  return { plans, later, isChecking: found.some(({ isPending }) => isPending) };
+  return { plans, later, isChecking: [...found, ...implicit].some(({ isPending }) => isPending) };
 }
 
 function listedSteps(plan: Plan & Side): readonly Step[] {
@@ -134,6 +156,20 @@ function laterNotice(folders: readonly string[]): ReactNode {
       next.
     </Alert>
   );
+}
+
+/** A declaration waits for the effect, without which it counts as refused. */
+function checkDeclarations(
+  plans: Plans["plans"],
+  effect: BatchEffect | undefined,
+): { readonly isCleared: boolean; readonly alerts: ReactNode } {
+  const refusals = plans.flatMap((plan) => refuseDeclaration(plan, plan.prefix, effect) ?? []);
+  const alerts = refusals.map(({ problem, remedy }) => (
+    <Alert key={problem} type="error">
+      {problem}. {remedy}
+    </Alert>
+  ));
+  return { isCleared: refusals.length === 0, alerts: effect && alerts };
 }
 
 interface Props {
@@ -168,7 +204,10 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
     onSaved(await callWithGuard("ChangeSecrets", batch, effect.consent), count);
     next();
   };
-  const isReady = isCleared && isPlanned && batch.changes.length > 0;
+  const refusals = checkDeclarations(plans, effect.known);
+  const isReady = [isCleared, isPlanned, refusals.isCleared, batch.changes.length > 0].every(
+    Boolean,
+  );
   return (
     <Dialog
       title={proposal ? "Propose changes" : "Review changes"}
@@ -185,6 +224,7 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
     >
       {reads === 0 && !save.isPending && warnings}
       {!fits && tooMany}
+      {refusals.alerts}
       {proposal && propose.field}
       {plans.map((plan) => (
         <Planned key={plan.prefix} sheet={sheet} plan={plan} />

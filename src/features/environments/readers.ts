@@ -75,7 +75,8 @@ export function fallsBackOnFolders(
   // The caller may not see the definition. A definition without sources adds no variables, so the
   // caller may go on reading the plain folder, unless a policy denies the environment's ARN.
   const onEnvironmentArn = toReadEnvironment(call, name).slice(1);
-  if (sources.length === 0 && view === "sources" && isMet(call, onEnvironmentArn)) return true;
+  const isForClient = view === "sources" || view === "secrets";
+  if (sources.length === 0 && isForClient && isMet(call, onEnvironmentArn)) return true;
   // Reading the environment now leads to a denial, which reveals that the definition exists. Only
   // a caller who may list all secrets may learn that.
   return !isMet(call, [listing]);

@@ -203,17 +203,13 @@ describe("a defined environment on the command line", () => {
     assert.deepEqual(await served(admin, "prod/"), { A: "1" });
   });
 
-  it("is missed by a late set, and returns as advised, with a warning if it is broken", async () => {
+  it("returns as advised after its deletion, with a warning if it is broken", async () => {
     const admin = await withStaging();
     await admin.ok("env create qa --include staging");
     await admin.store({ "staging/OLD": "1", "qa/A": "{{holdfast:./OLD}}" });
     const [, undo = ""] = /"holdfast (.*)"/.exec(await admin.ok("env delete qa --yes")) ?? [];
     await admin.ok("unset OLD");
 
-    assert.match(
-      (await admin.type("set -e APP/qa/ OLD=2 --dry-run")).stderr,
-      /is a plain folder in this region/,
-    );
     assert.match(
       (await admin.type(`${undo} --yes`)).stderr,
       /APP\/qa\/ would no longer resolve: A/,

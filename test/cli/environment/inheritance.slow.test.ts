@@ -135,7 +135,8 @@ describe("inherited variables on the command line", () => {
 
     const got = await space.type("get -e prod URL");
     await space.fails("unset -e APP/base/ HOST", /APP\/prod\/: URL/);
-    const { stderr } = await space.type("promote prod dev --yes");
+    await space.fails("promote prod dev --yes", /--use APP\/base\/HOST/);
+    const { stderr } = await space.type("promote prod dev --yes --force");
 
     assert.equal(got.stdout, "//base");
     assert.match(stderr, /MAIL .*APP\/base\/MAIL.*holdfast setup/);

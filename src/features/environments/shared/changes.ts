@@ -104,8 +104,10 @@ export interface Plan {
   readonly steps: readonly Step[];
   /** The caller must not apply these changes if any step has the action `cannot`. */
   readonly changes: readonly SecretChange[];
-  /** This is the new definition, if one of the changes replaces the environment's definition. */
+  /** This is the new definition, if the first change stores the environment's definition. */
   readonly definition?: Definition | undefined;
+  /** The plan adds these secrets to `uses`. */
+  readonly declared?: readonly string[];
 }
 
 export interface PlanChoices {

@@ -6,6 +6,10 @@
 // not follow the reference.
 import type { Plan, Step } from "./changes.ts";
 import { definitionName, definitionText } from "../../../contract/environment-definition.ts";
+import { batchLimits } from "../../../contract/batch-limits.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import type { BatchEffect } from "../../../generated/public-contract.ts";
+import type { ImplicitDefinition } from "./implicit-definition.ts";
 import { referencesIn } from "./links.ts";
 import type { LoadedFolder } from "./load.ts";
 import type { Content } from "./variables.ts";
@@ -47,34 +51,71 @@ export function withOutsideChecked(
 }
 
 /**
- * Extends a plan so that the same batch adds outside secrets to the definition's `uses`. `typed`
- * maps each variable to the outside secrets whose names the user has just typed.
- *
- * Never pass a name that was already in a stored value. Another person could have stored a
- * reference to a secret that they cannot read, and this user would unknowingly authorize it.
+ * Extends a plan so that the same batch stores the implicit definition, if any, and adds outside
+ * secrets to `uses`. `typed` maps each variable to the outside secrets whose names the user has
+ * just typed. Before it applies the plan, the caller must pass its effect to `refuseDeclaration`.
  */
-export function withUses(
+export function withDefinition(
   plan: Plan,
-  { prefix, definition, definitionVersionId }: LoadedFolder,
+  home: LoadedFolder,
+  implicit: ImplicitDefinition | undefined,
   typed: ReadonlyMap<string, readonly string[]>,
 ): Plan {
-  if (definition === undefined) return plan;
-  const uses = new Set(definition.uses);
+  const before = implicit?.definition ?? home.definition;
+  if (before === undefined) return plan;
+  const declared = new Set<string>();
   const steps = plan.steps.map((step): Step => {
-    const added = typed.get(step.name)?.filter((name) => !definition.uses.includes(name)) ?? [];
+    const added = typed.get(step.name)?.filter((name) => !before.uses.includes(name)) ?? [];
     if (added.length === 0 || step.action === "cannot") return step;
-    for (const name of added) uses.add(name);
+    for (const name of added) declared.add(name);
     const note = `the environment now uses ${added.join(", ")}, which its readers must be allowed to read`;
     const action = step.action === "unchanged" ? "update" : step.action;
     return { ...step, action, notes: [...step.notes, note] };
   });
-  if (uses.size === definition.uses.length) return plan;
-  const wanted = { ...definition, uses: [...uses] };
+  // One more change must not split a full batch, which would then not be atomic.
+  const defines =
+    implicit !== undefined &&
+    plan.changes.some(({ action }) => action !== "delete") &&
+    plan.changes.length !== batchLimits.changes;
+  if (declared.size === 0 && !defines) return plan;
+  const definition = { ...before, uses: [...before.uses, ...declared] };
+  const { action, tags } = implicit?.change ?? { action: "update" };
   const change = {
-    name: definitionName(prefix),
-    action: "update",
-    expectedVersionId: definitionVersionId,
-    versions: [{ secretString: definitionText(wanted) }],
-  } as const;
-  return { steps, changes: [change, ...plan.changes], definition: wanted };
+    name: definitionName(home.prefix),
+    action,
+    tags,
+    expectedVersionId: home.definitionVersionId,
+    versions: [{ secretString: definitionText(definition) }],
+  };
+  return { steps, changes: [change, ...plan.changes], definition, declared: [...declared] };
+}
+
+/**
+ * Says why the plan may not declare its references, or returns undefined if it may. Another person
+ * could have stored a reference to a secret that they cannot read, and a declaration would make it
+ * resolve. The effect counts a secret as a new source only if no stored value refers to it.
+ */
+export function refuseDeclaration(
+  { declared = [], changes }: Plan,
+  home: string,
+  effect: BatchEffect | undefined,
+): { readonly problem: string; readonly remedy: string } | undefined {
+  const own = effect?.environments.find(({ folders }) => folders.join() === home);
+  const isChecked = own !== undefined && !own.uncheckedValues && !own.omittedVariables;
+  const use = declared.filter(
+    (name) => !isChecked || !own.newSources.some(({ source }) => source === name),
+  );
+  if (use.length === 0) return undefined;
+  const problem = isChecked
+    ? `A stored value of ${home} already refers to ${use.join(", ")}`
+    : `It is not known whether a stored value of ${home} already refers to ${use.join(", ")}`;
+  const command = quotedCommand(
+    changes[0]?.action === "create" ? "env create" : "env update",
+    home,
+    { use },
+  );
+  return {
+    problem,
+    remedy: `If everyone who may write ${home} may have that value, first run ${command}.`,
+  };
 }

@@ -52,6 +52,7 @@ export async function planCopy(
   const present = await fetchEnvironments(client, { prefix: copy });
   const definitions = new Map<string, Definition>();
   const protections: Candidate[] = [];
+  const undeclared: Omission[] = [];
   const unlike = new Map<string, Omission>();
   for (const [folder, { definition, isProtected }] of originals) {
     if (!isCopied(folders, folder)) continue;
@@ -59,9 +60,11 @@ export async function planCopy(
     if (isProtected && present.get(prefix)?.isProtected !== true) {
       protections.push({ step: { kind: "protection", prefix } });
     }
-    const copied = renameSources(folders, definition);
+    const { uses, ...renamedSources } = renameSources(folders, definition);
+    const copied = { ...renamedSources, uses: [] };
     const wanted = extend && prefix === copy ? await extend(copied) : copied;
     const existing = present.get(prefix)?.definition;
+    undeclared.push(...omitUses(prefix, uses, existing));
     if (existing !== undefined) {
       const omission = omitSources(prefix, wanted, existing);
       if (omission !== undefined) unlike.set(prefix, omission);
@@ -87,6 +90,7 @@ export async function planCopy(
     steps,
     omissions: [
       ...unlike.values(),
+      ...undeclared,
       ...omissions,
       ...(await omitSyncs(client, folders)),
       ...(isPartial ? omitUnseen(original) : []),
@@ -118,19 +122,32 @@ function renameSources(folders: CopyFolders, definition: Definition): Definition
   };
 }
 
-/** Returns undefined if an environment that exists already has all of the original's sources. */
+/** A value that the copy already has or inherits could refer to such a secret. */
+function omitUses(prefix: string, uses: readonly string[], existing?: Definition): Omission[] {
+  const use = uses.filter((each) => existing?.uses.includes(each) !== true);
+  if (use.length === 0) return [];
+  return [
+    {
+      subject: `the use of ${use.join(", ")} by ${prefix}`,
+      reason: "It would open that value to everyone who may write the copy.",
+      command: commandLine("env update", prefix, { use }),
+      needsAdministrator: false,
+    },
+  ];
+}
+
+/** Returns undefined if an environment that exists already has all of the original's includes. */
 function omitSources(
   prefix: string,
   wanted: Definition,
   existing: Definition,
 ): Omission | undefined {
   const include = wanted.include.filter((each) => !existing.include.includes(each));
-  const use = wanted.uses.filter((each) => !existing.uses.includes(each));
-  if (include.length + use.length === 0) return undefined;
+  if (include.length === 0) return undefined;
   return {
     subject: `the sources and shares of ${prefix}`,
     reason: "That environment exists already, with another definition.",
-    command: commandLine("env update", prefix, { include, use, share: true }),
+    command: commandLine("env update", prefix, { include, share: true }),
     needsAdministrator: false,
   };
 }

@@ -2,6 +2,7 @@
 // line and the console. Both change only the environment's own folder. Nothing is written here.
 import { byName } from "../../../base/objects.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import { definedFolder, parseDefinition } from "../../../contract/environment-definition.ts";
 import { autoMark, markIn, plainTag } from "../../../contract/sensitive.ts";
 import type {
   EnvironmentChange,
@@ -89,7 +90,30 @@ async function planSecrets(
   });
   const purged = source.purged.filter(({ name = "" }) => names.has(name));
   const items = [...planned.flat(), ...planPurged(purged, target.at)].sort(byName);
+  const refusals = await Promise.all(items.map((item) => refuseDeclaration(source, item)));
+  // The values alone would not resolve without their declaration, so none is brought back.
+  if (refusals.flat().length > 0) return { items: refusals.flat(), changedAgain: [] };
   return { items, changedAgain: changedAgain.sort() };
+}
+
+/** Since a declaration was removed, anyone may have stored a reference that it would resolve. */
+async function refuseDeclaration(
+  source: UndoSource,
+  { name, change }: RestoreItem,
+): Promise<readonly RestoreItem[]> {
+  const folder = definedFolder(name);
+  const earlier = change?.versions?.[0];
+  if (folder === undefined || earlier === undefined || !change?.expectedVersionId) return [];
+  const usesIn = (text = ""): readonly string[] => {
+    const definition = parseDefinition(folder, text);
+    return typeof definition === "string" ? [] : definition.uses;
+  };
+  const present = usesIn((await source.value(name, change.expectedVersionId)).secretString);
+  const use = usesIn(earlier.secretString).filter((each) => !present.includes(each));
+  if (use.length === 0) return [];
+  const remedy = quotedCommand("env update", folder, { use });
+  const detail = `it would let values refer to ${use.join(", ")} again; first run ${remedy}`;
+  return [{ name, action: "cannot", detail }];
 }
 
 function isLaterChange({ date = 0, changes, labels }: History["entries"][number], at: number) {

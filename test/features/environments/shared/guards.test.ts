@@ -13,7 +13,7 @@ import {
 import { parseDefinition } from "../../../../src/contract/environment-definition.ts";
 import { evaluate, Evaluator } from "../../../../src/features/environments/shared/evaluator.ts";
 import type { LoadedFolder } from "../../../../src/features/environments/shared/load.ts";
-import { withUses } from "../../../../src/features/environments/shared/outside.ts";
+import { withDefinition } from "../../../../src/features/environments/shared/outside.ts";
 import { preparePromotion } from "../../../../src/features/environments/shared/promotion.ts";
 import { prepareRename } from "../../../../src/features/environments/shared/carried-settings.ts";
 import { resultsOf } from "../../../../src/features/environments/shared/results.ts";
@@ -57,7 +57,8 @@ describe("a plan for an environment", () => {
   });
 
   it("adds a used secret only to the version of the definition that it has read", () => {
-    const { changes } = withUses(plan(folder({}), "A"), folder({}), new Map([["A", ["keys/A"]]]));
+    const typed = new Map([["A", ["keys/A"]]]);
+    const { changes } = withDefinition(plan(folder({}), "A"), folder({}), undefined, typed);
     assert.equal(changes[0]?.expectedVersionId, "d1");
   });
 
