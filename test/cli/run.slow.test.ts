@@ -293,7 +293,7 @@ describe("giving secrets to a program", () => {
     });
 
     it("keeps the program's own failure if it has masked data", async () => {
-      const flags = "--env URL=app#db-url --env ENCODED={{holdfast:db#password|base64}}";
+      const flags = "--env URL=web/app#db-url --env ENCODED={{holdfast:db#password|base64}}";
 
       const { ending, stderr } = await finished(runLine(flags, "echo s3cret/pw; exit 4"));
 

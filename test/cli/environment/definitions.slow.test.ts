@@ -52,7 +52,7 @@ describe("a defined environment on the command line", () => {
     await ci.fails("env update APP/previews/12/ --allow NODE_OPTIONS", /denied/);
   });
 
-  it("runs while it is empty, but empties no file", async () => {
+  it("starts nothing while it is empty, and empties no file", async () => {
     const admin = new Workspace(node);
     await admin.ok("setup APP");
     admin.write("old.json", '{"A":"1"}');
@@ -62,7 +62,7 @@ describe("a defined environment on the command line", () => {
     }
 
     assert.equal(readFileSync(join(admin.root, "old.json"), "utf8"), '{"A":"1"}');
-    assert.deepEqual(await admin.variables("-e prod"), {});
+    await admin.fails("run -e prod -- true", /There is no variable in APP\/prod\//);
   });
 
   it("is deleted without the environments inside it, and by force if one includes it", async () => {
