@@ -79,7 +79,8 @@ describe("an environment on the command line", () => {
     await dev.fails("setup other", /it exists/);
     await dev.fails("setup APP/dev --force", /looks like one environment/);
     for (const line of ["list -e prod", "get -e prod A", "diff dev prod", "run -e prod true"]) {
-      await dev.fails(line, /You may request access: holdfast access request read APP\/prod\//);
+      const level = line.startsWith("list") ? "list" : "read";
+      await dev.fails(line, new RegExp(`holdfast access request ${level} APP/prod/`));
     }
     await dev.fails("list -e prod", /You have no grant on APP\/prod\//);
   });

@@ -194,6 +194,7 @@ describe("daily habits", () => {
     it("is added to .gitignore once, but not through a link", async () => {
       const [other, ignore] = [join(space.root, "other"), join(space.root, ".gitignore")];
       space.write("other", "dist");
+      fs.rmSync(ignore);
       fs.symlinkSync(other, ignore);
       await space.fails("setup APP --yes", /Cannot add \.env\.local to \.gitignore/);
       fs.renameSync(other, ignore);
