@@ -134,13 +134,12 @@ describe("holdfast run in a project", () => {
     await assertRejected("--from other --env C=watched#A --set C=1", /Both .* would set C/);
   });
 
-  it("rejects two sources of one variable, as the flags do, and names the way", async () => {
-    writeFileSync(
-      file,
-      'version: "1"\nenvironments: { dev: { fromPrefix: [shared/, shop/dev/] } }',
-    );
+  it("puts a later folder over an earlier one, and env over both", async () => {
+    const dev = '{ fromPrefix: [shared/, shop/dev/], env: { B: "other#C" } }';
+    writeFileSync(file, `version: "1"\nenvironments: { dev: ${dev} }`);
 
-    await assertRejected("", /Both .* would set A.*"holdfast setup"/);
+    assert.equal((await run("--no-mask")).stdout, "dev,c,shared\n");
+    await assertRejected("--from-prefix shared/ --from-prefix shop/dev/", /Both .* would set A/);
   });
 
   it("carries an override into the values that refer to its secret", async () => {
@@ -148,6 +147,16 @@ describe("holdfast run in a project", () => {
 
     assert.equal((await run(flags)).stdout, "dev,b,db://dev\n");
     assert.equal((await run(`${flags} --set A=mine`)).stdout, "mine,b,db://mine\n");
+  });
+
+  it("carries it there also if a later folder covers that secret", async () => {
+    await node.client.createSecret({ name: "top/A", secretString: "top" });
+    writeFileSync(
+      file,
+      "environments: { dev: { fromPrefix: [shop/dev/, top/], env: { C: url } } }",
+    );
+
+    assert.equal((await run("--no-mask --set A=mine")).stdout, "mine,b,db://mine\n");
   });
 
   it("reads quotes, comments and trailing spaces in an overrides file", async () => {

@@ -57,8 +57,8 @@ export interface Sources {
   readonly prefixes: readonly string[];
   readonly explicit: readonly KeyValue[];
   readonly upcase: boolean;
-  /** Whether an untrusted project file has added to `from`, `prefixes` and `explicit`. */
-  readonly isFromProject: boolean;
+  /** What a file of version 1 adds to `prefixes` and `explicit`. A later entry wins. */
+  readonly project: Readonly<Record<"prefixes" | "names", readonly string[]>> | undefined;
   /** These win over all of the above, and a later one over an earlier one. */
   readonly overrides: readonly EnvFile[];
   /** Literal text, which wins over `overrides`. */
@@ -93,7 +93,8 @@ export async function buildEnvironment(
   const anchored = (variable: Variable): Variable =>
     home === undefined ? variable : { ...variable, template: inFolder(variable.template, home) };
   const named = [...variablesIn(sources.files), ...sources.explicit.map(explicit)].map(anchored);
-  const imported = await importedVariables(sources, reader);
+  const layers = await importedVariables(sources, reader);
+  const imported = withoutCovered(layers, sources);
   const overrides = new Map(
     [
       ...variablesIn(sources.overrides),
@@ -129,7 +130,7 @@ export async function buildEnvironment(
     if (own === undefined) chosen.set(name, harmless(variable, sources));
     else overrideVariable(variable, overrides.get(name)?.template ?? [], resolver);
   }
-  applyOverrides(chosen, overrides, resolver);
+  applyOverrides(chosen, overrides, layers, resolver);
   for (const variable of inheritedVariables(sources, chosen)) chosen.set(variable.name, variable);
   await requireSecrets(
     named
@@ -160,13 +161,26 @@ function harmless(stored: StoredVariable, { environment }: Sources): Variable {
 function applyOverrides(
   chosen: Map<string, Variable>,
   overrides: ReadonlyMap<string, Variable>,
+  layers: readonly Variable[],
   resolver: Resolver,
 ): void {
-  for (const { name, template } of chosen.values()) {
+  // Values may also refer to the secret of a shared folder that a later one covers.
+  for (const { name, template } of [...layers, ...chosen.values()]) {
     const override = overrides.get(name);
     if (override !== undefined) resolver.override(template, override.template);
   }
   for (const [name, variable] of overrides) chosen.set(name, variable);
+}
+
+/** A project can put an application's folder over a shared one, and single variables over both. */
+function withoutCovered(variables: readonly Variable[], { project }: Sources): readonly Variable[] {
+  const { prefixes = [], names = [] } = project ?? {};
+  const layerOf = ({ prefix = "" }: Variable): number => prefixes.indexOf(prefix);
+  const top = new Map(names.map((name) => [name, Infinity]));
+  for (const each of variables) {
+    top.set(each.name, Math.max(layerOf(each), top.get(each.name) ?? 0));
+  }
+  return variables.filter((each) => layerOf(each) < 0 || layerOf(each) === top.get(each.name));
 }
 
 function requireInheritedSource({ resolveInherited, inherited, environment }: Sources): void {
@@ -194,7 +208,8 @@ function variablesIn(files: readonly EnvFile[]): Variable[] {
   );
 }
 
-function requireHarmless({ name, origin }: Variable, { isFromProject }: Sources): void {
+function requireHarmless({ name, origin }: Variable, { project }: Sources): void {
+  const isFromProject = project !== undefined;
   if (!(isFromProject ? isReservedInProject(name) : controlsLoading(name))) return;
   throw new ResolveError(
     `${origin} would set ${name}, which controls ${describeWhatItControls(name)}. ` +

@@ -64,7 +64,12 @@ export class Listing implements ReferenceSource {
 
   /** With `needs`, their values are loaded too. Without, deleted secrets are included. */
   async load(environment: Environment): Promise<readonly ListedFolder[]> {
-    const response = await this.#request(environment);
+    const named = await this.#request(environment);
+    // A first write from the console defines the folder without knowing of an older project file.
+    const keepsList = environment.folders.length > 1 && isBareDefinition(named);
+    const response = keepsList
+      ? await this.#request({ ...environment, definition: undefined })
+      : named;
     this.#values.clear();
     this.watchPrefixes = response.watchPrefixes;
     this.used = response.used.flatMap(({ name }) => name ?? []);
@@ -207,6 +212,11 @@ export class Listing implements ReferenceSource {
     const response = await this.client.batchGetSecretValue({ secretIdList }).catch(unlessCallError);
     return response?.secretValues ?? [];
   }
+}
+
+function isBareDefinition({ folders }: GetEnvironmentResponse): boolean {
+  const { definition, isProtected } = folders.at(-1) ?? {};
+  return definition?.include.length === 0 && definition.uses.length === 0 && isProtected !== true;
 }
 
 function unlessCallError(error: unknown): undefined {

@@ -34,8 +34,8 @@ export interface Environment {
    * others come from an older project file, and stand in for includes until it has a definition.
    */
   readonly folders: readonly string[];
-  /** Whether its own folder must have a definition. By default, it is optional. */
-  readonly definition?: "required" | "optional";
+  /** Whether its own folder must or may have a definition. Absent: `folders` is a plain list. */
+  readonly definition?: "required" | "optional" | undefined;
   /** If a command needs values, they are loaded with the folders, from one state. */
   readonly needs?: Pick<EnvironmentRequest, "only" | "overridden" | "personal">;
   /** The one variable that a command needs. The others may then remain unknown. */

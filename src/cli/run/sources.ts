@@ -73,7 +73,7 @@ export async function sourcesOf(
     prefixes: joined(older?.fromPrefix, options.fromPrefix),
     explicit: joined(variables, options.env),
     upcase: (options.upcase ?? older?.upcase) === true,
-    isFromProject: older !== undefined,
+    project: older && { prefixes: older.fromPrefix ?? [], names: variables.map(({ key }) => key) },
   };
 }
 

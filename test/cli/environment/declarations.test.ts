@@ -64,9 +64,12 @@ describe("the definition of a folder that gets variables", () => {
     assert.deepEqual(await definitionOf("dev/"), {});
   });
 
-  it("must include the folders that a project file of version 2 lists", async () => {
+  it("with sources must include the folders that a project file of version 2 lists", async () => {
     lead.write("holdfast.yaml", "version: 2\nenvironments: {dev: [APP/vault/, APP/dev/]}");
     await lead.typed("env create APP/dev/");
+    assert.equal(await lead.typed("get KEY"), "hunter2");
+
+    await lead.typed("env update APP/dev/ --use APP/vault/KEY");
 
     assert.match(
       (await lead.here("list")).output,

@@ -12,7 +12,7 @@ import type { RegionInProcess } from "./region-in-process.ts";
 
 const warn = () => undefined;
 const noFlags = { local: [], files: [], from: [], prefixes: [], explicit: [], upcase: false };
-const noOverrides = { inherited: {}, isFromProject: false, overrides: [], values: [], tokens: [] };
+const noOverrides = { inherited: {}, project: undefined, overrides: [], values: [], tokens: [] };
 
 /** A pass resolves with undefined if it fails, which leaves the program as it is. */
 export function watcherOf(folder: string) {
