@@ -105,7 +105,7 @@ export const commands = [
     .option("--prefix <prefix>", "store one secret for each key or path, under this prefix")
     .addOption(
       new Option(
-        "--nested <how>",
+        "--nested <format>",
         "store a section of JSON or YAML as one value, or as names joined by __",
       ).choices(["json", "flatten"]),
     )
