@@ -97,9 +97,11 @@ describe("the manual", () => {
     assert.deepEqual(unlisted, ["docs/README.md"]);
   });
 
-  it("says no more than 900 words about a release", () => {
+  it("says no more than 900 words about a release, besides a row for each break", () => {
     const releases = (pages.get("CHANGELOG.md") ?? "").split(/^## /m).slice(1);
-    const long = releases.filter((text) => text.split(/\s+/).length > 900);
+    const long = releases.filter(
+      (text) => text.replaceAll(/^\|.*/gm, "").split(/\s+/).length > 900,
+    );
 
     assert.ok(releases.length >= 5);
     assert.deepEqual(
