@@ -23,6 +23,7 @@ import { messageShapes, type StatusResponse } from "../../src/generated/public-c
 import { startDevNode } from "../cli/dev-node.ts";
 import { describeOverServers, serveRegion, token } from "../support/grpc-region.ts";
 import { loopbackCertificate, type TestCertificate } from "../support/test-certificates.ts";
+import { until } from "../support/waiting.ts";
 import { failureOf } from "./scripted-region.ts";
 
 const of080: StatusResponse = { members: [{ version: "0.8.0", featureLevel: 18 }] };
@@ -213,7 +214,10 @@ describe("a write with a rejected token", () => {
 
     await failureOf(client.putSecretValue(write));
 
-    assert.match(await node.holdfast("audit search"), /PutSecretValue/);
+    // The record of a rejected call may follow its response.
+    await until("the write is audited", async () =>
+      (await node.holdfast("audit search")).includes("PutSecretValue"),
+    );
   });
 });
 

@@ -30,7 +30,8 @@ describeConsole(
     /** Runs the step that `token create` has printed, on a machine with only the token. */
     function deployWith(created: string, issued: string, variable: string): Promise<string> {
       const [token] = /^HOLDFAST_TOKEN=\S+$/m.exec(issued) ?? [];
-      const [step] = /(?<=with this step:\n\n)[^]*?^HOLDFAST_MASK=1 holdfast run .*/m.exec(created) ?? [];
+      const [step] =
+        /(?<=with this step:\n\n)[^]*?^HOLDFAST_MASK=1 holdfast run .*/m.exec(created) ?? [];
       writeFileSync(
         join(shell.folder, "step.sh"),
         String(step).replace("-- npm start", `--no-mask -- printenv ${variable}`),

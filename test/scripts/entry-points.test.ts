@@ -31,7 +31,7 @@ describe("an entry point", () => {
   it("of the command keeps Node.js from reading the file of --env-file", () => {
     const program = join(packageFolder(), "dist/src/cli/main.js");
 
-    const { status } = spawnSync(program, ["run", "--help", "--env-file", "missing.env"]);
+    const { status } = spawnSync("sh", ["-c", '"$0" run --help --env-file missing.env', program]);
 
     assert.equal(status, 0);
   });
