@@ -26,7 +26,7 @@ export async function runAgent(options: AgentOptions): Promise<void> {
   const { log, configure } = openLog();
   configure(settings.logging);
   const templates = new Templates(settings.files, log, stopping.signal);
-  const deps = { log, areTemplatesRendered: () => templates.areRendered };
+  const deps = { log, findTemplateProblem: () => templates.findProblem() };
   let service: Service | undefined = await Service.start(settings.service, deps);
   const report = (message: string): void => {
     log.info(

@@ -22,6 +22,8 @@ interface Served {
 
 export interface ServedSecretsDeps {
   readonly cacheFor: (roleArn: string | undefined) => Promise<SecretCache>;
+  /** Returns those of the secrets that the agent's own identity may not read. */
+  readonly findUnreadable: (secretIds: readonly string[]) => Promise<readonly string[]>;
   readonly maxEntries: number;
   readonly clock?: Clock;
 }
@@ -50,14 +52,19 @@ export class ServedSecrets {
   }
 
   /**
-   * Reads the denied secrets until one is still denied, or else the next secret in turn. So a call
-   * usually costs the server at most one read, however many secrets are in use.
+   * Reads the doubtful secrets until one is denied, and then the next secret in turn. Only a read
+   * judges a role's secret, a key or an environment's sources. So a call usually costs the server one
+   * check of permissions and one read, however many secrets are in use.
    */
   async recheck(): Promise<void> {
     const inUse = this.#listInUse();
-    const denied = inUse.filter(({ isDenied }) => isDenied);
+    const own = inUse.flatMap(({ request }) => (request.roleArn ? [] : request.secretId));
     try {
-      for (const served of denied.length > 0 ? denied : inUse.slice(0, 1)) {
+      const unreadable = own.length > 1 ? await this.#deps.findUnreadable(own) : [];
+      const doubtful = inUse.filter(
+        ({ isDenied, request }) => isDenied || unreadable.includes(request.secretId),
+      );
+      for (const served of new Set([...doubtful, ...inUse.slice(0, 1)])) {
         (await this.#read(served, "get")).dispose();
       }
     } catch (error) {

@@ -6,6 +6,7 @@ import { follow, textIfRegular } from "../base/followed-file.ts";
 import type { Logger } from "pino";
 import { HoldfastError, isUnauthenticated } from "../client/call-errors.ts";
 import type { AnswerNote } from "../client/client.ts";
+import { unreadableAmong } from "../contract/permissions.ts";
 import { Identities, type Identity } from "./identities.ts";
 import { Listeners } from "./listeners.ts";
 import { prefetch } from "./prefetch.ts";
@@ -15,7 +16,8 @@ import { describeTokenExpiry } from "../client/token-expiry.ts";
 
 export interface ServiceDeps {
   readonly log: Logger;
-  readonly areTemplatesRendered: () => boolean;
+  /** Why the templates make the agent unready, if they do. */
+  readonly findTemplateProblem: () => string | undefined;
 }
 
 export class Service implements AsyncDisposable {
@@ -40,17 +42,18 @@ export class Service implements AsyncDisposable {
     }
   }
 
-  private constructor(settings: ServiceSettings, { log, areTemplatesRendered }: ServiceDeps) {
+  private constructor(settings: ServiceSettings, { log, findTemplateProblem }: ServiceDeps) {
     const { config, ssrf, options } = settings;
     const ssrfToken = follow(ssrf.token, () => ssrf.file && textIfRegular(ssrf.file)?.trim());
     const identities = new Identities({ ...options, onAnswer: logWarnings(log) }, config);
     const served = new ServedSecrets({
       cacheFor: async (roleArn) => (await identities.for(roleArn)).cache,
+      findUnreadable: (secretIds) => unreadableAmong(identities.own.client, secretIds),
       maxEntries: config.cache.cache_size,
     });
     const unreadiness = async (): Promise<string | undefined> => {
       if (!this.#isPrefetched) return "prefetching";
-      return areTemplatesRendered() ? this.#upstream.unreadiness() : "a template is not rendered";
+      return findTemplateProblem() ?? this.#upstream.unreadiness();
     };
     this.identities = identities;
     this.listeners = new Listeners({ config, ssrfToken, served, unreadiness, log });

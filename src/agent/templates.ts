@@ -29,6 +29,8 @@ export class Templates {
   readonly #versions: SeenVersions;
   /** Destinations that this process has brought up to date, together with their group. */
   readonly #rendered = new Set<string>();
+  /** Destinations for which the latest response of the server was a denial. */
+  readonly #denied = new Set<string>();
   #files: readonly TemplateFile[];
   /** The secrets that the latest pass read. Only changes to these trigger a refresh. */
   #resolvers: readonly Pick<Resolver, "secretIds" | "sources">[] = [];
@@ -48,10 +50,16 @@ export class Templates {
   /** Call only while `run` is not in progress. */
   configure(files: readonly TemplateFile[]): void {
     this.#files = files;
+    this.#denied.clear();
   }
 
   get areRendered(): boolean {
     return this.#files.every(({ destination }) => this.#rendered.has(destination));
+  }
+
+  findProblem(): string | undefined {
+    if (!this.areRendered) return "a template is not rendered";
+    return this.#denied.size > 0 ? "access denied" : undefined;
   }
 
   /** Resolves when `signal` has aborted and no command runs any more. */
@@ -116,10 +124,14 @@ export class Templates {
           throw new ResolveError(`All templates together exceed ${maxBytes} bytes`);
         }
         contents.set(next.destination, content);
+        this.#denied.delete(next.destination);
       } catch (error) {
         if (!(error instanceof HoldfastError || error instanceof ResolveError)) throw error;
         failures.set(next.destination, error.message);
         if (error instanceof HoldfastError && isOutage(error.code)) return undefined;
+        const isDenied =
+          error instanceof HoldfastError && error.awsType === "AccessDeniedException";
+        this.#denied[isDenied ? "add" : "delete"](next.destination);
       }
     }
     return contents;

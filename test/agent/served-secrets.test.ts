@@ -16,14 +16,16 @@ async function openAgent() {
   const bench = openCache({ negativeTtlMs: 0, watch: "off" });
   const { cache, clock, region } = bench;
   const cacheFor = () => Promise.resolve(cache);
-  const served = new ServedSecrets({ cacheFor, maxEntries: 10, clock });
+  const unreadable: string[] = [];
+  const findUnreadable = () => Promise.resolve(unreadable);
+  const served = new ServedSecrets({ cacheFor, findUnreadable, maxEntries: 10, clock });
   for (const secretId of ["db", "mail"]) {
     region.put(secretId, "v1");
     await served.read({ secretId });
   }
   clock.advance(5_000);
   region.asked.length = 0;
-  return { ...bench, served };
+  return { ...bench, served, unreadable };
 }
 
 describe("the agent's served secrets", () => {
@@ -35,6 +37,16 @@ describe("the agent's served secrets", () => {
     for (let count = 0; count < 10; count += 1) await agent.served.recheck();
 
     assert.deepEqual(agent.region.asked, ["db", "mail"]);
+  });
+
+  it("are read out of turn if the permissions no longer allow one", async () => {
+    using agent = await openAgent();
+    agent.region.set("mail", denial);
+    agent.unreadable.push("mail");
+
+    await agent.served.recheck();
+
+    assert.equal(agent.served.isAnyDenied, true);
   });
 
   it("stay denied without any request, and recover together", async () => {
