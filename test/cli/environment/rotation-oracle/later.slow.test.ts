@@ -143,13 +143,14 @@ async function play(test: Context, seed: number, flags: string): Promise<string[
 
 /** Has the server and the command line of 0.7.0 set the login up in `dataDir`, and stops them. */
 async function setUpWithRelease(dataDir: string, clock: MovableClock, flags: string) {
-  const { cli } = await releasedBuild("0.7.0");
+  const release = await releasedBuild("0.7.0");
+  const { cli } = release;
   const address = `127.0.0.1:${await fourFreePorts()}`;
   const words = [cli, "server", "dev", "--data-dir", dataDir, "--advertise", address];
   await using _ = await startServer(process.execPath, words, { ready: /is ready/, end: "SIGTERM" });
   const administrator = variablesIn(readFileSync(join(dataDir, "admin.env"), "utf8"));
   const shop = new Shop(database, clock, administrator);
-  await shop.create();
+  await shop.create(release);
   const setUp = `rotation setup DATABASE_URL -e ${prod} --yes ${flags}`.split(" ");
   await promisify(execFile)(process.execPath, [cli, ...setUp], { env: shop.ownersEnvironment });
   return shop;

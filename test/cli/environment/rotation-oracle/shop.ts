@@ -1,5 +1,8 @@
 // An application with one rotated login, and what its administrator and its owner can do and see.
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import type { ReleasedBuild } from "../../../release/released-build.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../../../src/client/client.ts";
 import type { MovableClock } from "../../../support/movable-clock.ts";
 import { eventually, hangMs } from "../../../support/waiting.ts";
@@ -45,19 +48,27 @@ export class Shop implements Disposable {
   }
 
   /** Creates the owner, and an environment whose port another environment can override. */
-  async create(): Promise<void> {
+  async create(release?: ReleasedBuild): Promise<void> {
+    // The server of an old release takes only that release's library and command.
+    const env = this.#administrator;
+    using old = release && new release.HoldfastClient(optionsFromEnvironment(env));
+    const client = old ?? this.#client;
+    const administer = (line: string): Promise<unknown> =>
+      release
+        ? promisify(execFile)(process.execPath, [release.cli, ...line.split(" ")], { env })
+        : this.administer(line);
     const { port, superuser } = this.#database;
     await this.#database.reset(firstPassword);
-    await this.#client.createSecret({ name: "admin/postgres", secretString: superuser });
+    await client.createSecret({ name: "admin/postgres", secretString: superuser });
     const url = `postgres://shop:${firstPassword}@127.0.0.1:{{holdfast:./SERVER_PORT}}/shop`;
-    await this.administer(`env create ${prod} --yes`);
-    await this.administer(`set -e ${prod} SERVER_PORT=${port} DATABASE_URL=${url} --yes`);
+    await administer(`env create ${prod} --yes`);
+    await administer(`set -e ${prod} SERVER_PORT=${port} DATABASE_URL=${url} --yes`);
     const principal = "user/owner";
-    await this.#client.createPrincipal({ principal });
-    await this.administer(`access grant ${principal} manage shop/`);
-    await this.administer(`access grant ${principal} read jobs/ admin/`);
-    await this.administer(`access grant ${principal} list listed/`);
-    const { token } = await this.#client.createToken({ principal });
+    await client.createPrincipal({ principal });
+    await administer(`access grant ${principal} manage shop/`);
+    await administer(`access grant ${principal} read jobs/ admin/`);
+    await administer(`access grant ${principal} list listed/`);
+    const { token } = await client.createToken({ principal });
     this.#ownersToken = token ?? assert.fail("The owner got no token.");
   }
 

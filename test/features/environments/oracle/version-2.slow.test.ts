@@ -9,7 +9,11 @@ import { Background } from "../../../cli/background.ts";
 import { fourFreePorts, startDevNode, type DevNode } from "../../../cli/dev-node.ts";
 import { holdfastProgram } from "../../../cli/run-holdfast.ts";
 import { startNode } from "../../../release/initialized-node.ts";
-import { hasReleasedCommit, releasedBuild } from "../../../release/released-build.ts";
+import {
+  hasReleasedCommit,
+  releasedBuild,
+  type ReleasedBuild,
+} from "../../../release/released-build.ts";
 import { hangMs } from "../../../support/waiting.ts";
 import { addedVariables, printVariables } from "./clients.ts";
 import { Generator, seeds, variableNames } from "./generator.ts";
@@ -20,13 +24,14 @@ interface Pairing {
   readonly name: string;
   readonly cli: string;
   readonly server: Variables;
+  readonly Client: typeof HoldfastClient;
 }
 
 /** Runs a seed's commands. The application's name differs by pairing, as they share the servers. */
-async function transcript({ name, cli, server }: Pairing, seed: number, parent: string) {
+async function transcript({ name, cli, server, Client }: Pairing, seed: number, parent: string) {
   const random = new Generator(seed, `${name}${seed}/`);
   const store = random.store("same folder");
-  using client = new HoldfastClient({ ...optionsFromEnvironment(server), deadlineMs: hangMs });
+  using client = new Client({ ...optionsFromEnvironment(server), deadlineMs: hangMs });
   // The further secrets may refer to what does not exist.
   const secrets = [...store].filter(([secret]) => !secret.endsWith("/.environment"));
   await write(client, new Map([...secrets, random.secret(), random.secret()]));
@@ -86,13 +91,13 @@ async function transcript({ name, cli, server }: Pairing, seed: number, parent: 
 (hasReleasedCommit("0.5.0") ? describe : describe.skip)("a random project of version 2", () => {
   let node: DevNode;
   let oldNode: Awaited<ReturnType<typeof startNode>>;
-  let oldCli: string;
+  let old: ReleasedBuild;
 
   before(async () => {
-    ({ cli: oldCli } = await releasedBuild("0.5.0"));
+    old = await releasedBuild("0.5.0");
     node = await startDevNode();
     const args = ["dev", "--advertise", `127.0.0.1:${await fourFreePorts()}`];
-    oldNode = await startNode(oldCli, join(node.folder, "old"), args);
+    oldNode = await startNode(old.cli, join(node.folder, "old"), args);
   });
 
   after(async () => {
@@ -102,10 +107,20 @@ async function transcript({ name, cli, server }: Pairing, seed: number, parent: 
 
   for (const seed of seeds(3)) {
     it(`gets what 0.5.0 gives it, with SEED=${seed}`, async () => {
-      const released = { name: "old-on-old", cli: oldCli, server: oldNode.environment() };
+      const released = {
+        name: "old-on-old",
+        cli: old.cli,
+        server: oldNode.environment(),
+        Client: old.HoldfastClient,
+      };
       const expected = await transcript(released, seed, node.folder);
 
-      const current = { name: "new-on-new", cli: holdfastProgram, server: node.environment };
+      const current = {
+        name: "new-on-new",
+        cli: holdfastProgram,
+        server: node.environment,
+        Client: HoldfastClient,
+      };
       assert.equal(await transcript(current, seed, node.folder), expected);
     });
   }
