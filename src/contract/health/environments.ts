@@ -6,7 +6,14 @@ import type {
   ListEnvironmentsResponse,
 } from "../../generated/public-contract.ts";
 import { quotedCommand } from "../commands/remedy.ts";
-import { errorOf, notChecked, warningOf, type Finding, type Problem } from "./finding.ts";
+import {
+  errorOf,
+  notChecked,
+  notCheckedYet,
+  warningOf,
+  type Finding,
+  type Problem,
+} from "./finding.ts";
 
 type List = (request: ListEnvironmentsRequest) => Promise<ListEnvironmentsResponse>;
 
@@ -30,8 +37,11 @@ export async function checkUndefinedFolders(
   list: List,
   untilMs = performance.now() + maxDurationMs,
 ): Promise<Finding[]> {
-  // A server of 0.9.0 ignores the field, and lists its environments without a check.
   const { listed, gaps } = await listAll(list, { withoutDefinition: true }, untilMs);
+  // A server of 0.9.0 ignores the field, and lists its environments without a check.
+  if (listed.some(({ check }) => check === undefined)) {
+    gaps.push(notCheckedYet("a server of 0.9.0 cannot list undeclared references"));
+  }
   const problems = listed.flatMap(({ prefix = "", check }) =>
     (check?.undeclared ?? []).map(({ secret, target }) =>
       warningOf(
