@@ -1,6 +1,6 @@
 // Finds the scope of a secret that the caller has named by itself, as `inject` and `--from` do. Its
 // references reach as far as in the server's read of the environment that the secret is a member
-// of, or of its own folder if there is none.
+// of. If there is none, they stay in its own folder, because a subfolder may be an environment.
 //
 // Most references stay in their folder, as `./db#password` does. Every environment allows those, so
 // they need no call and no right on a definition.
@@ -8,7 +8,7 @@ import { secretNameIn } from "../base/arn.ts";
 import { jsonFields, plainValue } from "../base/json-object.ts";
 import { definitionName } from "../contract/environment-definition.ts";
 import { absoluteId, folderOf, mayRefer, type Reference } from "../contract/references.ts";
-import { isPinned, scopeOf } from "../features/environments/shared/binding.ts";
+import { describeOutside, isPinned, scopeOf } from "../features/environments/shared/binding.ts";
 import type { Scope, Stored } from "../features/environments/shared/evaluator.ts";
 import { referencesIn } from "../features/environments/shared/links.ts";
 import { foldersIn } from "../features/environments/shared/load.ts";
@@ -25,18 +25,18 @@ const itself: Scope = {
       : `${from} is in no folder, so it can refer only to its own keys. Store the value in an environment`,
 };
 
-/** This scope stands in for an environment that has not been loaded, or that the caller cannot. */
+/** This scope applies if the secret needs no definition, or the caller sees none. */
 const siblings: Scope = {
   findObjection: (secretId, from) =>
     folderOf(secretNameIn(secretId)) === folderOf(from)
       ? undefined
-      : `that secret is outside ${folderOf(from)}, and only ${definitionName(folderOf(from))} can allow it. Ask for the right to describe that definition`,
+      : describeOutside([{ prefix: folderOf(from) }], secretId),
 };
 
 export class OwnScopes {
   readonly #resolver: Pick<Resolver, "read" | "sources" | "secretIds">;
   readonly #source: ReferenceSource;
-  readonly #loaded = new Map<string, Promise<Scope | "undefined" | "hidden">>();
+  readonly #loaded = new Map<string, Promise<Scope | "absent" | "hidden">>();
 
   constructor(resolver: Pick<Resolver, "read" | "sources" | "secretIds">, source: ReferenceSource) {
     this.#resolver = resolver;
@@ -65,12 +65,9 @@ export class OwnScopes {
         this.#load(home, only),
       );
       if (typeof found === "object") return found;
-      if (found === "undefined") continue;
-      // A hidden definition of its own folder could keep a subfolder out of reach.
-      if (home === folder) return siblings;
-      break;
+      if (found === "hidden") break;
     }
-    return scopeOf([{ prefix: folder, secrets: [] }], new Map(), []);
+    return siblings;
   }
 
   /** `./HOST` may mean an inherited variable or a JSON key, unless the folder has that secret. */
@@ -81,18 +78,17 @@ export class OwnScopes {
     return this.#resolver.read({ secretId }).then(Boolean, () => false);
   }
 
-  async #load(name: string, only: string | undefined): Promise<Scope | "undefined" | "hidden"> {
+  async #load(name: string, only: string | undefined): Promise<Scope | "absent" | "hidden"> {
     const { secretIds, sources } = this.#resolver;
     secretIds.add(definitionName(name));
     try {
       const response = await this.#source.getEnvironment({ name, view: "sources", only });
       for (const each of response.watchPrefixes) sources.add(each);
       const folders = foldersIn(response);
-      const used = response.used.flatMap((each) => each.name ?? []);
-      return scopeOf(folders, variablesOf(folders), used);
+      return scopeOf(folders, variablesOf(folders));
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
-      if (error.code === "secret_not_found") return "undefined";
+      if (error.code === "secret_not_found") return "absent";
       if (error.denial?.resource?.includes(definitionName(name)) === true) return "hidden";
       throw error;
     }

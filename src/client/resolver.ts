@@ -97,14 +97,14 @@ export class Resolver {
 
   /**
    * Makes the secrets of a loaded environment, and the caller's own `./`, resolve as in that
-   * environment. `used` names the outside secrets that the server has sent with it.
+   * environment. `nextStep` ends the advice to declare a reference.
    */
   enter(
     folders: readonly Folder[],
     variables: ReadonlyMap<string, Variable>,
-    used: readonly string[],
+    nextStep?: string,
   ): void {
-    const scope = scopeOf(folders, variables, used);
+    const scope = scopeOf(folders, variables, nextStep);
     this.#entered = { folders, scope };
     this.evaluator.binding = scope.binding;
   }

@@ -59,7 +59,7 @@ describe("pg_dump under holdfast run", () => {
       { run -- sh -c '(read -r x < go; pg_dump) &'; code=$?; echo > go; exit $code; } | gzip > dump.gz`);
 
     assert.equal(ending, 1);
-    assert.match(stderr, /left a process running.*--no-mask.*--mask/);
+    assert.match(stderr, /still holds its standard output.*--no-mask.*--mask/);
   });
 
   it("does not take the word of an outer run that the output is a log", async () => {

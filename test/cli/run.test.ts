@@ -63,7 +63,11 @@ describe("what holdfast run guards against", () => {
   });
 
   it("applies no personal override to a protected environment, also offline", async () => {
-    const space = Workspace.project(node);
+    const space = new Workspace(node);
+    space.write(
+      "holdfast.yaml",
+      "version: 3\napplication: APP\ndefault: dev\noverrides: .env.local",
+    );
     await space.store({ "dev/A": "stored", "dev/B": "b{{holdfast:./A}}" });
     await space.typed("env create APP/dev/ --yes");
     await space.typed("env update APP/dev/ --offline 7d --yes");

@@ -1,4 +1,5 @@
 // The prompts and warnings with which a command offers to make a share, or to end one.
+import { secretNameIn } from "../../base/arn.ts";
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
@@ -110,9 +111,14 @@ export async function offerToUnshare(
 }
 
 /** Rethrows an error. A share also gives the writer the right that adding its source needs. */
-export function adviseShare({ home }: DefinitionSubject): (error: unknown) => never {
+export function adviseShare(
+  { home }: DefinitionSubject,
+  uses: readonly string[] = [],
+): (error: unknown) => never {
   return (error) => {
-    const source = isCallError(error) ? error.denial?.needsOn : undefined;
+    const { needsOn, resource = "" } = (isCallError(error) && error.denial) || {};
+    // The denial names a whole folder, but the use of one secret needs no more than that secret.
+    const source = needsOn && (uses.find((name) => name === secretNameIn(resource)) ?? needsOn);
     // An administrator is told how to give themselves the right, and need not ask anyone.
     const mustAsk = isCallError(error) && error.denial?.grantTo === undefined;
     const tokenFolder = isCallError(error) ? error.denial?.tokenFolder : undefined;

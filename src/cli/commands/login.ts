@@ -388,7 +388,7 @@ function warnOfVariables(variables: readonly string[], self: Command): void {
   const set = variables.filter((name) => (process.env[name] ?? "") !== "");
   if (set.length === 0) return;
   printWarning(
-    `Variables override a profile, except that of --profile. To clear them, run: unset ${set.join(" ")}`,
+    `These variables override your profile unless you give --profile. To clear them, run: unset ${set.join(" ")}`,
     self,
   );
 }

@@ -75,7 +75,7 @@ export const commands = [
     .option("--upcase", "convert the names from --from and --from-prefix to upper case")
     .option(
       "--mask",
-      "the output is a log: mask values, and do not fail for it; or HOLDFAST_MASK=1",
+      "the output is a log: mask values, and keep the exit code; or HOLDFAST_MASK=1",
     )
     .option("--no-mask", "the output is data: mask nothing")
     .option("--offline", "start from the offline copy, without trying the server")

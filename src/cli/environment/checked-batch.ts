@@ -43,8 +43,9 @@ export async function listsAround({
     if (!(error instanceof UsageError)) throw error;
     return undefined;
   });
-  const lists = [folders.map(({ prefix }) => prefix), ...(found?.project.listed.values() ?? [])]
-    .filter((list) => definition === undefined || list.at(-1) !== home)
-    .filter((list) => list.some((folder) => home.startsWith(folder) || folder.startsWith(home)));
+  const own = definition ? [] : folders.map(({ prefix }) => prefix);
+  const lists = [own, ...(found?.project.listed.values() ?? [])].filter((list) =>
+    list.some((folder) => home.startsWith(folder) || folder.startsWith(home)),
+  );
   return [...new Map(lists.map((list) => [list.join(), [...list]])).values()].slice(0, maxLists);
 }

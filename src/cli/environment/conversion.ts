@@ -126,7 +126,7 @@ async function changedBy(
     return { prefix, definition: definitions.get(prefix), secrets: own };
   });
   const variables = variablesOf(folders);
-  after.resolver.enter(folders, variables, []);
+  after.resolver.enter(folders, variables);
   for (const name of [...variables.keys()].filter(
     (each) => isGuardedInEnvironment(each) && !allow.includes(each),
   )) {

@@ -20,7 +20,7 @@ import {
 import { describeRemainingTokens } from "../../features/grants/shared/remaining-tokens.ts";
 import { planLines } from "../changes/plan.ts";
 import { type Change } from "../core/batches.ts";
-import { CommandFailure, unlessDenied, UsageError } from "../core/errors.ts";
+import { CommandFailure, firstRemedies, unlessDenied, UsageError } from "../core/errors.ts";
 import { confirmPlan, type ProposeOptions, mayPrompt } from "../core/input.ts";
 import { printEachWarning, printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
@@ -48,7 +48,7 @@ import {
 } from "../changes/sharing.ts";
 import { lockedOutIn } from "../../features/environments/shared/effect.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
-import { checkChanges, type Checked } from "../changes/check.ts";
+import { checkChanges, isBreak, type Checked } from "../changes/check.ts";
 import { setProtection } from "./protection.ts";
 
 type Flag = "include" | "use" | "allow";
@@ -179,7 +179,9 @@ async function define(
   const { client } = session;
   const warnings = before ? [] : await describeExistingShares(client, home);
   const submit = async (choices: DefineOptions): Promise<Output> => {
-    const checked = await check(session, changes, choices, self).catch(adviseShare(session));
+    const checked = await check(session, changes, choices, self).catch(
+      adviseShare(session, wanted.uses),
+    );
     const { effect } = checked;
     const lockedOut = effect ? lockedOutIn(effect, { shares }) : [];
     // A person is asked about the effect anyway, after the offer of shares.
@@ -244,7 +246,7 @@ async function sharesFor(
   }
   if (options.propose ?? !options.share) return [];
   const finding = sharesNeededBy(client, home, [await definitionChange(session, wanted)]);
-  const { missing, unused } = await finding.catch(adviseShare(session));
+  const { missing, unused } = await finding.catch(adviseShare(session, wanted.uses));
   for (const each of unused) printWarning(`No value needs ${each}, so it is not shared.`, self);
   return requireShares(client, missing, self);
 }
@@ -342,7 +344,13 @@ async function check(
     const { effect } = await sendProposal(session, changes, { dryRun: true, withEffect: true });
     return { effect };
   }
-  return checkChanges(session.client, changes, { mustResolve: force ? undefined : changes }, self);
+  const options = { mustResolve: force ? undefined : changes };
+  return checkChanges(session.client, changes, options, self).catch((error: unknown) => {
+    // The server advises `env update`, which needs the environment to exist.
+    const advice = "Add any --use or --allow that is named above to this command.";
+    if (session.definition === undefined && isBreak(error)) firstRemedies.set(error, advice);
+    throw error;
+  });
 }
 
 interface Plan extends Checked {

@@ -1,8 +1,9 @@
 // Finds the definitions of environments: `env list`, `env show`, and what other commands need.
 import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Definition } from "../../contract/environment-definition.ts";
-import { unlessDenied } from "../core/errors.ts";
+import { unlessDenied, UsageError } from "../core/errors.ts";
 import {
   fetchDefinitions,
   fetchEnvironments,
@@ -19,7 +20,10 @@ export async function definable(
   definition: "required" | "optional",
 ): Promise<Environment> {
   const environment = await environmentOf(name);
-  return { ...environment, folders: environment.folders.slice(-1), definition, isUnread: true };
+  if (environment.definition !== undefined) return { ...environment, definition, isUnread: true };
+  throw new UsageError(
+    `The project file has version 2, which ignores definitions: convert it with ${quotedCommand("setup", "APPLICATION")}, or name a folder, such as ${environment.folders.at(-1)}`,
+  );
 }
 
 export function viewOf(folder: string, definition: Definition): Record<string, unknown> {

@@ -26,7 +26,7 @@ export async function edit(options: EnvironmentOptions, self: Command): Promise<
   using first = await openEnvironment(environment, "write", self);
   const file = new DraftFile(clientOptionsOf(self).endpoints, environment.folders.at(-1) ?? "");
   let draft = file.read();
-  // A draft may have rows that someone else wrote, also if they have removed them since.
+  // A resumed draft may hold another person's references, so none counts as typed.
   const isResumed = draft !== undefined;
   const untyped = new Set<string>();
   const isTyped = (secretId: string): boolean => !isResumed && !untyped.has(secretId);

@@ -287,7 +287,7 @@ async function readFields(
   for (const gap of session.gaps()) leaveOut(environment.name, gap);
   const fields = new Map<string, string>();
   for (const [name, variable] of session.variables) {
-    const value = await session.delivery(variable);
+    const value = await session.tryDeliver(variable);
     if (typeof value === "string") fields.set(name, valueAsJson(value));
     else leaveOut(name, value.reason);
   }

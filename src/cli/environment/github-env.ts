@@ -76,7 +76,7 @@ async function readValues(session: Session): Promise<Values> {
   }
   const values = new Map<string, string>();
   for (const [name, variable] of session.variables) {
-    const value = await session.delivery(variable);
+    const value = await session.tryDeliver(variable);
     if (typeof value !== "string") throw nothingWritten(value.reason, `Correct ${name} first.`);
     values.set(name, value);
   }

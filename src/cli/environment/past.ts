@@ -25,11 +25,9 @@ interface PastOptions {
 }
 
 export function targetOf({
-  home,
-  definition,
-  environment: { folders },
+  environment: { folders, definition },
 }: Session): Pick<GetPastEnvironmentRequest, "name" | "folders"> {
-  return definition === undefined && folders.length > 1 ? { folders } : { name: home };
+  return definition === undefined ? { folders } : { name: folders[0] };
 }
 
 /** An environment still has a past after its definition was deleted. */
@@ -39,7 +37,8 @@ export async function openForHistory(
   self: Command,
 ): Promise<Session> {
   const environment = typeof requested === "object" ? requested : await environmentOf(requested);
-  return openEnvironment({ ...environment, definition: "optional", isUnread: true }, purpose, self);
+  const definition = environment.definition && "optional";
+  return openEnvironment({ ...environment, definition, isUnread: true }, purpose, self);
 }
 
 async function readPast(

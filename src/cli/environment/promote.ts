@@ -94,7 +94,7 @@ async function copiesOf(
     if (source.unreadable.has(secret.name)) await source.deliver(variable);
     const wish = source.inherits(name)
       ? { reason: notOwn(variable) }
-      : preparePromotion(variable, source.home);
+      : preparePromotion(variable, source.folders);
     if ("reason" in wish) refused.push({ name, action: "cannot", notes: [wish.reason] });
     else wanted.set(name, wish);
   }

@@ -197,9 +197,7 @@ async function openApplication(
 ): Promise<Session[]> {
   const environments = new Map<string | undefined, Environment>();
   const { application, listed } = project;
-  for (const [name, folders] of listed) {
-    environments.set(folders.at(-1), { name, folders, definition: "optional" });
-  }
+  for (const [name, folders] of listed) environments.set(folders.at(-1), { name, folders });
   if (application !== undefined) {
     const check = { action: "secretsmanager:DescribeSecret", resource: `${application}ANY/ANY` };
     if (!(await checkAll(client, [check])).every(Boolean)) {

@@ -10,10 +10,11 @@ import {
   type Step,
   type Wanted,
 } from "../../features/environments/shared/changes.ts";
+import { planImplicitDefinition } from "../../features/environments/shared/implicit-definition.ts";
 import {
-  planImplicitDefinition,
-  type ImplicitDefinition,
-} from "../../features/environments/shared/implicit-definition.ts";
+  emptyDefinition,
+  type Change,
+} from "../../features/environments/shared/read-definitions.ts";
 import { referencesIn } from "../../features/environments/shared/links.ts";
 import {
   outsideReferences,
@@ -35,7 +36,7 @@ import { projectOverrides } from "../run/env-files.ts";
 import { takesPersonalOverrides } from "../run/personal-overrides.ts";
 import { attempt } from "../core/attempt.ts";
 import { labelOf } from "../run/project.ts";
-import { checkVariables, forceAdvice, listsAround, rethrowAsRejected } from "./checked-batch.ts";
+import { checkVariables, forceAdvice, rethrowAsRejected } from "./checked-batch.ts";
 import { offerProposal, propose, sendProposal } from "./propose.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
@@ -83,9 +84,7 @@ async function planned(
   const [mayTag = false, mayUntag = false, mayDescribe = false] = allowed;
   const implicit = isProposed ? undefined : await implicitDefinitionOf(session, wanted);
   const folders = session.folders.map((folder) =>
-    implicit && folder.prefix === session.home
-      ? { ...folder, definition: implicit.definition }
-      : folder,
+    implicit ? { ...folder, definition: emptyDefinition } : folder,
   );
   const plan = planVariableChanges(folders, wanted, {
     marksSettings: isProposed ?? mayTag,
@@ -112,21 +111,12 @@ async function planned(
   return withDefinition({ ...plan, steps }, home, implicit, typed);
 }
 
-async function implicitDefinitionOf(
-  session: Session,
-  wanted: Wishes,
-): Promise<ImplicitDefinition | undefined> {
-  const { client, folders, home, variables } = session;
+async function implicitDefinitionOf(session: Session, wanted: Wishes): Promise<Change | undefined> {
+  const [home, ...others] = session.folders;
   const writes = [...wanted.values()].some(({ value }) => value !== undefined);
-  // With a definition, a new override would also change the inherited values that refer to it.
-  const overrides = [...wanted.keys()].some(
-    (name) => (variables.get(name)?.prefix ?? home) !== home,
-  );
-  if (session.definition !== undefined || !writes || overrides) return undefined;
-  // One definition cannot serve a project file that lists other folders before this one.
-  const lists = (await listsAround(session)).filter((list) => list.at(-1) === home);
-  if (lists.length > 1) return undefined;
-  return planImplicitDefinition(client, folders, (await client.status()).region);
+  // The last folder of a list is only a part of what its programs get.
+  if (home === undefined || others.length > 0 || home.definition || !writes) return undefined;
+  return planImplicitDefinition(session.client, home, (await session.client.status()).region);
 }
 
 /** The variables to compare. If the server cannot check a removal, all that could refer to it. */

@@ -6,6 +6,7 @@ import { DialectError, parseDotenv } from "../../base/dotenv.ts";
 import { requireDotenvName } from "../../base/file-format.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { maxFileBytes, TextError } from "../../base/text-file.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { withoutOwnCredentials } from "../../client/environment.ts";
 import {
   isReservedInProject,
@@ -56,7 +57,7 @@ export function projectOverrides(environment: Environment, choices: FileChoices)
         "has a reference inside other text";
     if (problem === false) continue;
     throw new UsageError(
-      `${name} in "${path}" ${problem}, which a project's files may not: if you trust the file, name it with --overrides`,
+      `${name} in "${path}" ${problem}, which a project's files may not: if you trust the file, name it with ${quotedCommand("run", { overrides: path })}`,
     );
   }
   return [{ file: path, variables }];

@@ -118,8 +118,8 @@ export async function buildEnvironment(
   const stored = environment
     ? await environmentVariables({ ...environment, needs }, reader)
     : new Map<string, StoredVariable>();
-  // Personal overrides alone do not make an empty environment one that a program can start with.
-  if (stored.size + overridden.length === 0) requireInheritedSource(sources);
+  // Overrides alone do not make an empty environment one that a program can start with.
+  if (stored.size + chosen.size === 0) requireInheritedSource(sources);
   for (const variable of personalVariables(sources, listing, new Set(overridden))) {
     overrides.set(variable.name, anchored(variable));
   }

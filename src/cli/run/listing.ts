@@ -23,7 +23,7 @@ import type {
 import { isCallError } from "../core/errors.ts";
 import { partialNotice, type PartialNotice } from "../core/partial-list.ts";
 import { requestEnvironment, type EnvironmentRequest } from "./personal-overrides.ts";
-import { requireListedFolders, type Environment } from "./project.ts";
+import type { Environment } from "./project.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
 import { warnOfDefault } from "./token-mismatch.ts";
 
@@ -42,8 +42,6 @@ export class Listing implements ReferenceSource {
   /** Of the last environment that was loaded. */
   watchPrefixes: readonly string[] = [];
   folders: readonly LoadedFolder[] = [];
-  /** Names the outside secrets that came with the last environment. */
-  used: readonly string[] = [];
   /** This is set if a service token has loaded the default environment, which is not its own. */
   tokenWarning: string | undefined;
   readonly #values = new Map<string, GetSecretValueResponse>();
@@ -64,15 +62,9 @@ export class Listing implements ReferenceSource {
 
   /** With `needs`, their values are loaded too. Without, deleted secrets are included. */
   async load(environment: Environment): Promise<readonly ListedFolder[]> {
-    const named = await this.#request(environment);
-    // A first write from the console defines the folder without knowing of an older project file.
-    const keepsList = environment.folders.length > 1 && isBareDefinition(named);
-    const response = keepsList
-      ? await this.#request({ ...environment, definition: undefined })
-      : named;
+    const response = await this.#request(environment);
     this.#values.clear();
     this.watchPrefixes = response.watchPrefixes;
-    this.used = response.used.flatMap(({ name }) => name ?? []);
     this.tokenWarning = warnOfDefault(response.tokenFolder, environment);
     for (const { mark, ...each } of [
       ...response.used,
@@ -87,7 +79,6 @@ export class Listing implements ReferenceSource {
     }
     const folders = foldersIn(response);
     this.folders = folders;
-    requireListedFolders(environment, folders);
     this.#wasDefined = folders.at(-1)?.definition !== undefined;
     for (const { secrets } of folders) this.#note(secrets);
     return folders.map((each) => ({ ...each, notice: partialNotice(each.prefix, each) }));
@@ -212,11 +203,6 @@ export class Listing implements ReferenceSource {
     const response = await this.client.batchGetSecretValue({ secretIdList }).catch(unlessCallError);
     return response?.secretValues ?? [];
   }
-}
-
-function isBareDefinition({ folders }: GetEnvironmentResponse): boolean {
-  const { definition, isProtected } = folders.at(-1) ?? {};
-  return definition?.include.length === 0 && definition.uses.length === 0 && isProtected !== true;
 }
 
 function unlessCallError(error: unknown): undefined {

@@ -20,15 +20,13 @@ export class OutputCheck {
 
   /** `secrets` are the values, and the parts of values, that the program's output is masked for. */
   recorder(secrets: Iterable<string>, variables: Variables): (relayed: Relayed) => void {
-    return (relayed) => {
-      this.#record(relayed, secrets, variables);
-    };
+    return this.#record.bind(this, secrets, variables);
   }
 
   #record(
-    { matched, isHandedOver }: Relayed,
     secrets: Iterable<string>,
     variables: Variables,
+    { matched, isHandedOver }: Relayed,
   ): void {
     // What PID 1 leaves running ends with it.
     this.#isStillOpen ||= isHandedOver && process.pid !== 1;
@@ -53,7 +51,7 @@ export class OutputCheck {
     const names = oneLine([...this.#names].join(", ")) || "a secret";
     return this.#hasReplaced
       ? `Masking replaced the value of ${names} in the program's standard output. ${remedy}`
-      : `The program has left a process running, whose standard output masking may yet change. ${remedy}`;
+      : `A process that the program started still holds its standard output, so masking could change that output unnoticed. ${remedy}`;
   }
 }
 

@@ -2,8 +2,8 @@
 import { lstatSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { folderRule } from "../../contract/environment-definition.ts";
-import { folderNamed, type Folder } from "../../features/environments/shared/variables.ts";
-import { CommandFailure, UsageError } from "../core/errors.ts";
+import { folderNamed } from "../../features/environments/shared/variables.ts";
+import { UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
 import {
   isEnvironmentName,
@@ -29,12 +29,9 @@ export interface FoundProject {
 /** An environment of a project, or a folder that was named in its place. */
 export interface Environment {
   readonly name: string;
-  /**
-   * The last is its own folder, which takes the writes and by which the server is asked for it. Any
-   * others come from an older project file, and stand in for includes until it has a definition.
-   */
+  /** The last takes the writes. Only a project file of version 2 lists others, and a later wins. */
   readonly folders: readonly string[];
-  /** Whether its own folder must or may have a definition. Absent: `folders` is a plain list. */
+  /** Whether its own folder must or may have a definition. Absent: definitions are ignored. */
   readonly definition?: "required" | "optional" | undefined;
   /** If a command needs values, they are loaded with the folders, from one state. */
   readonly needs?: Pick<EnvironmentRequest, "only" | "overridden" | "personal">;
@@ -106,7 +103,7 @@ export function chosenIn(
   return {
     name,
     folders,
-    definition: project.listed.has(name) ? "optional" : "required",
+    definition: project.listed.has(name) ? undefined : "required",
     overrides: path === undefined ? undefined : { root: dirname(file), path },
     project: { file, allow },
     ...(requested === undefined && { isDefault: true }),
@@ -121,23 +118,6 @@ function lacking({ file, project }: FoundProject, what: string): UsageError {
       : `${quotedCommand("env list")} with -e`;
   return new UsageError(
     `Cannot use ${input.what}: it has no ${what}; name one of ${choice} (in "${file}")`,
-  );
-}
-
-/**
- * A definition takes the place of the folders that an older project file lists. If it lacks one of
- * them or changes their order, the program would get other variables, so this function throws.
- */
-export function requireListedFolders(
-  { name, folders: listed }: Environment,
-  loaded: readonly Pick<Folder, "prefix">[],
-): void {
-  const kept = loaded.map(({ prefix }) => prefix).filter((each) => listed.includes(each));
-  if (kept.join() === listed.join()) return;
-  throw new CommandFailure(
-    "command_failed",
-    `The project file lists ${listed.join(", ")} for ${name}, but the definition of ${listed.at(-1)} does not include those folders in that order`,
-    `Convert the file with ${quotedCommand("setup", "APPLICATION")}.`,
   );
 }
 

@@ -18,10 +18,11 @@ import {
   withDefinition,
   type Presence,
 } from "../../features/environments/shared/outside.ts";
+import { planImplicitDefinition } from "../../features/environments/shared/implicit-definition.ts";
 import {
-  planImplicitDefinition,
-  type ImplicitDefinition,
-} from "../../features/environments/shared/implicit-definition.ts";
+  emptyDefinition,
+  type Change,
+} from "../../features/environments/shared/read-definitions.ts";
 import { isSetting } from "../../features/environments/shared/variables.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import type { ResponseOf } from "../api.ts";
@@ -52,7 +53,7 @@ function planOf(
   side: Side,
   presences: ReadonlyMap<string, Presence | undefined>,
   stored: readonly string[],
-  implicit: ImplicitDefinition | undefined,
+  implicit: Change | undefined,
 ): Plan {
   const { may, primaryRegion } = side;
   const lost =
@@ -64,7 +65,7 @@ function planOf(
     return [name, mayChange ? edit : { ...edit, reason: lost }];
   });
   const wanted = new Map(all.filter(([, { reason }]) => reason === undefined));
-  const home = { ...side, definition: implicit?.definition ?? side.definition };
+  const home = { ...side, definition: implicit ? emptyDefinition : side.definition };
   const { steps, changes } = planVariableChanges([...side.included, home], wanted, {
     marksSettings: may.tag || isProposed(side),
     editsDetails: may.annotate && !isProposed(side),
@@ -114,7 +115,7 @@ function usePlans(sides: readonly Side[]): Plans {
     queries: edited.map((side) => ({
       queryKey: ["implicit definition", side.prefix, side.definitionVersionId, isProposed(side)],
       queryFn: async () =>
-        isProposed(side) ? null : ((await planImplicitDefinition(client, [side], region)) ?? null),
+        isProposed(side) ? null : ((await planImplicitDefinition(client, side, region)) ?? null),
       gcTime: 0,
     })),
   });

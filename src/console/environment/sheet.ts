@@ -267,12 +267,14 @@ export class Sheet {
       const own = { name, prefix: from, secret: { name: from + name }, isOwn: true };
       const source = { ...own, covered: [], rivals: [], ...stored, value: (edit ?? stored)?.value };
       const isMissing = edit === undefined ? stored === undefined : edit.value === undefined;
-      const wish = isMissing
-        ? { reason: `${lastPart(from)} ${lack}` }
-        : preparePromotion(
-            edit ? { ...source, secret: { ...source.secret, mark: "", details: {} } } : source,
-            from,
-          );
+      const side = this.side(from);
+      const wish =
+        isMissing || side === undefined
+          ? { reason: `${lastPart(from)} ${lack}` }
+          : preparePromotion(
+              edit ? { ...source, secret: { ...source.secret, mark: "", details: {} } } : source,
+              [...side.included, side],
+            );
       return [name, { value: undefined, ...wish, needs: namesake(name) }] as const;
     });
     this.stage(to, wishes);

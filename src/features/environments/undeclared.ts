@@ -76,7 +76,7 @@ function inspectSecret(call: OperationCall, name: string): Referrer | undefined 
   if (!new Sources(call).mayRead(secret)) return undefined;
   const folder = folderOf(name);
   const isInside = (target: string): boolean =>
-    folderNamed(folder) === undefined ? target === name : target.startsWith(folder);
+    folderNamed(folder) === undefined ? target === name : folderOf(target) === folder;
   try {
     const value = decryptVersion(call, secret, versionId);
     const references = typeof value === "string" ? referencesIn(value) : [];

@@ -29,7 +29,7 @@ import type { OperationCall } from "../../core/services/operation-call.ts";
 import { enforce, listing } from "../../core/services/requirements.ts";
 import { requestableFolder } from "../../core/services/authorization/grant-holders.ts";
 import { authorOf } from "../../core/services/secrets/author.ts";
-import { maySeeDefinition, toReadEnvironment } from "./definitions.ts";
+import { findDefinition, maySeeDefinition, toReadEnvironment } from "./definitions.ts";
 import { requireFolders, Resolution, resolveAll } from "./resolution.ts";
 import {
   givesVariables,
@@ -274,7 +274,7 @@ export class Views {
       const { prefix, definition, definedBy } = folder;
       watched.add(prefix);
       if (definition === undefined || !maySeeDefinition(this.#call, prefix)) {
-        return { prefix, ...folderFields?.(folder) };
+        return { prefix, ...this.#describeUnseen(folder, fields), ...folderFields?.(folder) };
       }
       for (const name of definition.uses) watched.add(name);
       const definitionVersionId = definedBy?.definition?.versionId;
@@ -284,6 +284,20 @@ export class Views {
     const response = { ...fields, folders, watchPrefixes: [...watched] };
     requireFitting(response);
     return response;
+  }
+
+  /**
+   * Returns what a client must know of a definition that it does not get. A plain list says whether
+   * a folder is protected, which keeps personal overrides out. A hidden definition lists those of
+   * its `uses` that are in the response, so that the client follows the same references.
+   */
+  #describeUnseen({ prefix, definition }: StoredFolder, { used = [] }: Response): FolderView {
+    if (definition === undefined) {
+      const isProtected = findDefinition(this.#call, prefix)?.definition?.isProtected;
+      return isProtected && maySeeDefinition(this.#call, prefix) ? { isProtected } : {};
+    }
+    const uses = definition.uses.filter((name) => used.some((each) => each.name === name));
+    return uses.length > 0 ? { definition: { include: [], uses, allow: [] } } : {};
   }
 
   #describeVariable(variable: Variable, value?: string): VariableView {

@@ -332,7 +332,7 @@ describe("an environment on the command line", () => {
 
     for (const line of ["HTTPS_PROXY=http://127.0.0.1:1", "X=http://127.0.0.1/{{holdfast:./H}}"]) {
       space.write(".env.local", line);
-      await space.fails("run -- true", /name it with --overrides/);
+      await space.fails("run -- true", /name it with "holdfast run --overrides/);
     }
     assert.equal((await space.variables("--overrides .env.local"))["X"], "http://127.0.0.1/db2");
     space.write(

@@ -55,16 +55,6 @@ describe("a write of variables", () => {
       assert.equal(await lead.stored("dev/"), '{"A":"1","B":"1","C":"1","D":"1"}');
     });
 
-    it("with the folders that a project file of version 2 lists", async () => {
-      lead.write("holdfast.yaml", "version: 2\nenvironments: {dev: [APP/vault/, APP/dev/]}");
-      await lead.typed("set -e APP/dev/ A=0");
-      assert.equal(await definitionOf("dev/"), undefined);
-      await lead.typed("set A=1");
-
-      assert.deepEqual(await definitionOf("dev/"), { include: ["APP/vault/"] });
-      assert.deepEqual(await lead.variables(), { A: "1", KEY: "hunter2" });
-    });
-
     it("and the holder of a grant on one secret still reads and sets it", async () => {
       await lead.store({ "dev/A": "1" });
       const holder = await lead.as("holder", "write APP/dev/A");
@@ -108,11 +98,12 @@ describe("a write of variables", () => {
       assert.equal(await definitionOf("all/"), undefined);
     });
 
-    it("whose values a definition could change", async () => {
+    it("that a project file of version 2 lists after others", async () => {
       lead.write("holdfast.yaml", "version: 2\nenvironments: {dev: [APP/vault/, APP/dev/]}");
       await lead.store({ "vault/URL": "//{{holdfast:./KEY}}", "dev/KEY": "own" });
       await lead.typed("set A=1");
 
+      assert.equal(await definitionOf("dev/"), undefined);
       assert.equal((await lead.variables())["URL"], "//hunter2");
     });
 

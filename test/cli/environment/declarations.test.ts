@@ -64,16 +64,43 @@ describe("the definition of a folder that gets variables", () => {
     assert.deepEqual(await definitionOf("dev/"), {});
   });
 
-  it("with sources must include the folders that a project file of version 2 lists", async () => {
-    lead.write("holdfast.yaml", "version: 2\nenvironments: {dev: [APP/vault/, APP/dev/]}");
+  it("is needed before a reference is promoted to where it would resolve", async () => {
+    await lead.store({ "dev/PUBLIC": reference });
+
+    const { exitCode, output } = await lead.here("promote APP/dev/ APP/vault/ PUBLIC --yes");
+
+    assert.match(output, /refers to APP\/vault\/KEY, but .*env create APP\/dev\/ --use/);
+    assert.equal(exitCode, 1);
+  });
+
+  it("is needed for a named secret's reference into a subfolder", async () => {
+    await lead.store({ NOTE: reference });
+
+    const { exitCode, output } = await lead.here("secret get APP/NOTE --resolve");
+
+    assert.match(output, /outside the environment/);
+    assert.equal(exitCode, 1);
+  });
+
+  it("is advised with a share of its one secret", async () => {
     await lead.typed("env create APP/dev/");
-    assert.equal(await lead.typed("get KEY"), "hunter2");
+    const developer = await lead.as("developer", "write APP/dev/");
 
-    await lead.typed("env update APP/dev/ --use APP/vault/KEY");
+    const { output } = await developer.here("env update APP/dev/ --use APP/vault/KEY");
 
-    assert.match(
-      (await lead.here("list")).output,
-      /lists APP\/vault\/, APP\/dev\/.*holdfast setup/s,
-    );
+    assert.match(output, /access grant readers\/APP\/dev\/ read APP\/vault\/KEY"/);
+  });
+
+  it("is ignored by a project file of version 2, but its protection is not", async () => {
+    lead.write("holdfast.yaml", "version: 2\noverrides: .env.local\nenvironments: {dev: APP/dev/}");
+    lead.write(".env.local", "A=mine\n");
+    await lead.store({ "dev/A": "stored" });
+    await lead.typed("env create APP/dev/ --include APP/vault/ --yes");
+    assert.match(await lead.typed("get A"), /mine$/);
+    assert.equal((await lead.here("get KEY")).exitCode, 1);
+
+    await lead.typed("env update APP/dev/ --protect");
+
+    assert.match(await lead.typed("get A"), /stored$/);
   });
 });

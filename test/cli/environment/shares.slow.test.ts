@@ -143,9 +143,9 @@ describe("sharing the sources of an environment", () => {
     );
   });
 
-  it("asks before a share opens an inner environment, and names a preview's share that is left", async () => {
+  it("refuses a share that would open an inner environment, and names a preview's share that is left", async () => {
     await space.ok("env create APP/shared/eu/");
-    await respond(`access grant ${share}`, /opens the environments/, "", /was not shared/);
+    await space.fails(`access grant ${share}`, /contain no environment/);
     await space.ok("env create APP/previews/1/ --include APP/prod/ --share");
     assert.deepEqual(await shares(), ["readers/APP/previews/ read APP/prod/"]);
     assert.match(

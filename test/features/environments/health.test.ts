@@ -115,7 +115,7 @@ describe("the health check of environments", () => {
   it("finds them in folders without a definition, in the values that the caller may read", async () => {
     await shop.store(
       put("plain/A", "{{holdfast:./B}}{{holdfast:keys/MAIL}}"),
-      put("plain/B", "{{holdfast:plain/sub/C}}"),
+      put("plain/B", "{{holdfast:plain/C}}"),
       put("dev/A", "{{holdfast:keys/MAIL}}"),
     );
     const run = checkUndefinedFolders;

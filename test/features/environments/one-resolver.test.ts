@@ -1,5 +1,10 @@
 // What the command line refuses because the server's read of the environment refuses it.
 import assert from "node:assert/strict";
+import { join } from "node:path";
+import { pino } from "pino";
+import { Templates } from "../../../src/agent/templates.ts";
+import { parseTemplate } from "../../../src/contract/references.ts";
+import { until } from "../../support/waiting.ts";
 import { after, before, describe, it } from "mocha";
 import { buildEnvironment } from "../../../src/cli/run/environment.ts";
 import { Listing } from "../../../src/cli/run/listing.ts";
@@ -23,6 +28,8 @@ describe("the client's resolver", () => {
       "base/.environment": { uses: ["keys/MAIL"] },
       "dev/URL": "<{{holdfast:./SMTP}}>",
       "dev/.environment": { include: ["base/"] },
+      "more/PORT": "1",
+      "two/.environment": { include: ["base/", "more/"] },
       "plain/BANNER": "{{holdfast:prod/KEY}}",
       "outer/BANNER": "{{holdfast:./inner/KEY}}",
       "outer/.environment": {},
@@ -85,13 +92,19 @@ describe("the client's resolver", () => {
   it("keeps a caller who may not see the definition within the secret's folder", async () => {
     const client = await reader("narrow", ["outer/BANNER", "outer/inner/"]);
     const { variables } = run({ from: ["outer/BANNER"] }, client);
-    await assert.rejects(variables, /only outer\/.environment can allow it/);
+    await assert.rejects(variables, /outside the environment/);
   });
 
   it("obeys an included definition that the caller may not see", async () => {
     const client = await reader("app", ["dev/", "base/SMTP", "keys/MAIL"]);
     const { variables } = run({ environment: "dev/" }, client);
     assert.deepEqual(await variables, { SMTP: "mail", URL: "<mail>" });
+  });
+
+  it("obeys it also beside an included folder without a definition", async () => {
+    const client = await reader("both", ["two/", "base/SMTP", "more/", "keys/MAIL"]);
+    const { variables } = run({ environment: "two/" }, client);
+    assert.deepEqual(await variables, { SMTP: "mail", PORT: "1" });
   });
 
   it("refuses a folder that the caller sees only in part", async () => {
@@ -116,4 +129,33 @@ describe("the client's resolver", () => {
 
   it("starts no program without a variable", () =>
     assert.rejects(run({ environment: "empty/" }).variables, /There is no variable in empty\//));
+
+  it("does not count --set as a variable of the environment", () =>
+    assert.rejects(run({ environment: "empty/", set: ["A=1"] }).variables, /There is no variable/));
+
+  it("makes the agent unready while a template's secret is denied", async () => {
+    const client = await reader("agent", ["keys/"]);
+    const file = {
+      source: "the template",
+      destination: join(node.folder, "rendered"),
+      template: parseTemplate("{{holdfast:keys/MAIL}}", "the template"),
+      settings: {},
+      command: undefined,
+      marker: "",
+    };
+    const log = pino({ level: "silent" });
+    const templates = new Templates([file], log, new AbortController().signal);
+    const findProblem = async (expected: string | undefined): Promise<void> => {
+      const done = new AbortController();
+      const running = templates.run(client, done.signal);
+      await until("the templates are judged", () => templates.findProblem() === expected);
+      done.abort();
+      await running;
+    };
+    await findProblem(undefined);
+
+    await node.holdfast("access revoke user/agent keys/ --yes");
+
+    await findProblem("access denied");
+  });
 });

@@ -24,7 +24,7 @@ import {
 import type { Binding, Evaluator, Scope } from "./evaluator.ts";
 import { isLive, formatOrigin, type Folder, type Variable } from "./variables.ts";
 
-type DefinedFolder = Pick<Folder, "prefix" | "definition">;
+export type DefinedFolder = Pick<Folder, "prefix" | "definition">;
 
 /**
  * Returns a reference to the variable's origin. Throws `ResolveError` if several origins set the
@@ -181,19 +181,19 @@ export function commandToDeclare(
 
 export function describeOutside(folders: readonly DefinedFolder[], secretId: string): string {
   const remedy = commandToDeclare(folders, { use: secretNameIn(secretId) });
-  return `that secret is outside the environment. To allow it, run ${remedy}`;
+  return `that secret is outside the environment. If everyone who may write the environment may have that secret, run ${remedy}`;
 }
 
 export const leasedReason = `that secret is leased, so only ${quotedCommand("run")} and templates can use it`;
 
 /**
  * Returns the scope in which a client resolves the values of an environment that it has loaded.
- * `used` names the outside secrets that the server has sent with it.
+ * `nextStep` ends the advice to declare a reference.
  */
 export function scopeOf(
   folders: readonly Folder[],
   variables: ReadonlyMap<string, Variable>,
-  used: readonly string[],
+  nextStep = "",
 ): Scope {
   const isDefined = folders.at(-1)?.definition !== undefined;
   // A secret in a subfolder may belong to a nested environment. Only the server knows, so such a
@@ -204,7 +204,6 @@ export function scopeOf(
         ? folderOf(name) === prefix || secrets.some((each) => each.name === name)
         : name.startsWith(prefix),
     );
-  const declaring = withHiddenUses(folders, used);
   return {
     binding: bindingOf(folders, variables),
     findObjection(secretId, from) {
@@ -212,22 +211,9 @@ export function scopeOf(
       // then checks the name.
       const names = [secretNameIn(secretId), exactNameIn(secretId, () => undefined)];
       const isAllowed = names.some(
-        (each) => contains(each) || mayReferOutside(declaring, each, from),
+        (each) => contains(each) || mayReferOutside(folders, each, from),
       );
-      return isAllowed ? undefined : describeOutside(folders, secretId);
+      return isAllowed ? undefined : describeOutside(folders, secretId) + nextStep;
     },
   };
-}
-
-/**
- * The server obeys the definition of an included folder even if the caller may not see it. A used
- * secret that no visible definition lists is in a hidden one. If several folders could have that
- * definition, none of them gets the secret.
- */
-function withHiddenUses(folders: readonly Folder[], used: readonly string[]): readonly Folder[] {
-  const [hidden, ...others] = folders.filter(({ definition }) => definition === undefined);
-  if (others.length > 0) return folders;
-  const uses = used.filter((name) => !folders.some((each) => each.definition?.uses.includes(name)));
-  const definition = { include: [], uses, allow: [] };
-  return folders.map((each) => (each === hidden ? { ...each, definition } : each));
 }

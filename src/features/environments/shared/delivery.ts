@@ -2,17 +2,9 @@
 // command line both apply these rules, so that one of them never delivers what the other rejects.
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { ResolveError } from "../../../contract/references.ts";
-import { commandToDeclare } from "./binding.ts";
+import { commandToDeclare, type DefinedFolder } from "./binding.ts";
 import { describeWhatItControls, isGuardedInEnvironment } from "./guarded-names.ts";
-import {
-  formatOrigin,
-  maxEnvironmentBytes,
-  type Content,
-  type Folder,
-  type Variable,
-} from "./variables.ts";
-
-type DefinedFolder = Pick<Folder, "prefix" | "definition">;
+import { formatOrigin, maxEnvironmentBytes, type Content, type Variable } from "./variables.ts";
 
 /**
  * The read as a whole exceeds a limit. Code that catches a variable's `ResolveError` in order to

@@ -9,9 +9,9 @@ import { definitionName, definitionText } from "../../../contract/environment-de
 import { batchLimits } from "../../../contract/batch-limits.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import type { BatchEffect } from "../../../generated/public-contract.ts";
-import type { ImplicitDefinition } from "./implicit-definition.ts";
 import { referencesIn } from "./links.ts";
 import type { LoadedFolder } from "./load.ts";
+import { emptyDefinition, type Change } from "./read-definitions.ts";
 import type { Content } from "./variables.ts";
 
 /** Says whether a secret exists. `hidden` means that the caller is not allowed to find out. */
@@ -58,10 +58,10 @@ export function withOutsideChecked(
 export function withDefinition(
   plan: Plan,
   home: LoadedFolder,
-  implicit: ImplicitDefinition | undefined,
+  implicit: Change | undefined,
   typed: ReadonlyMap<string, readonly string[]>,
 ): Plan {
-  const before = implicit?.definition ?? home.definition;
+  const before = implicit ? emptyDefinition : home.definition;
   if (before === undefined) return plan;
   const declared = new Set<string>();
   const steps = plan.steps.map((step): Step => {
@@ -79,7 +79,7 @@ export function withDefinition(
     plan.changes.length !== batchLimits.changes;
   if (declared.size === 0 && !defines) return plan;
   const definition = { ...before, uses: [...before.uses, ...declared] };
-  const { action, tags } = implicit?.change ?? { action: "update" };
+  const { action, tags } = implicit ?? { action: "update" };
   const change = {
     name: definitionName(home.prefix),
     action,

@@ -7,21 +7,23 @@
 import { addressIn } from "../../../contract/connection-text.ts";
 import { looksLikeSetting } from "../../../contract/obvious-settings.ts";
 import { autoMark } from "../../../contract/sensitive.ts";
+import { scopeOf } from "./binding.ts";
 import type { Wanted } from "./changes.ts";
-import { referencesInto, withRelativeReferences } from "./links.ts";
-import { isSetting, type Variable } from "./variables.ts";
+import { referencesIn, referencesInto, withRelativeReferences } from "./links.ts";
+import { isSetting, lastFolder, type Folder, type Variable } from "./variables.ts";
 
 const maxShownLength = 80;
 
 /**
  * Returns what `planVariableChanges` should store in the destination, or why the variable cannot be
- * promoted. `from` is the folder of the environment that has the variable now.
+ * promoted. `folders` are those of the environment that has the variable now.
  */
 export function preparePromotion(
   variable: Variable,
-  from: string,
+  folders: readonly Folder[],
 ): Wanted | { readonly reason: string } {
   const { value, secret, prefix, key } = variable;
+  const from = lastFolder(folders).prefix;
   if (value === undefined) return { reason: "its value cannot be read" };
   if (secret.isRotated === true) {
     return { reason: `it comes from ${secret.name}, which is rotated; a copy would soon be dead` };
@@ -38,6 +40,14 @@ export function preparePromotion(
   }
   if (typeof value !== "string") return { like: variable, value, notes };
 
+  // A developer's reference to production does not resolve in dev, but would in production.
+  const { findObjection } = scopeOf(folders, new Map());
+  const ids = referencesIn(value).map(({ secretId }) => secretId);
+  for (const id of ids.filter((each) => !each.startsWith("./"))) {
+    const objection = findObjection(id, secret.name);
+    if (objection !== undefined) return { reason: `it refers to ${id}, but ${objection}` };
+  }
+
   const relative = prefix === from ? withRelativeReferences(value, from) : value;
   const [remaining] = referencesInto(relative, from);
   if (remaining !== undefined) {
@@ -50,6 +60,8 @@ export function preparePromotion(
   for (const name of referencesInto(value, from)) {
     notes.push(`its reference to ${name} becomes ./${name.slice(from.length)}`);
   }
+  const unmoved = new Set(ids.filter((id) => !id.startsWith(from)));
+  if (unmoved.size > 0) notes.push(`it refers to ${[...unmoved].join(", ")}`);
   if (hasLiteralHost(relative) && relative.includes("holdfast:./")) {
     notes.push(
       "check this URL: it still has the original environment's host and database, but its references now take the destination's values",

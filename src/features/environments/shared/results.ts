@@ -61,11 +61,7 @@ export function resultsOf(
   const hasHiddenSecrets = folders.some(({ isPartial }) => isPartial);
   const graph = new ReferenceGraph();
   const variables = variablesOf(folders);
-  const scope = scopeOf(
-    folders,
-    variables,
-    used.map(({ name }) => name),
-  );
+  const scope = scopeOf(folders, variables);
   /** Says for each value, by its name in the graph, why one of its references is not followed. */
   const objections = new Map<string, string>();
 

@@ -133,8 +133,23 @@ class Comparison {
     for (const [way, read] of random.some(Object.entries(ways), 0.5)) {
       const value = await read();
       const isKnown = served !== undefined || this.#caller.rights === allRights;
-      if (isKnown) this.#same(`${way} of ${name}`, value, got);
+      if (isKnown && !this.#differsByName()) this.#same(`${way} of ${name}`, value, got);
     }
+  }
+
+  /**
+   * A secret of a plain folder that is named by itself belongs to an environment around that folder.
+   * If there is none, its references stay out of the subfolders.
+   */
+  #differsByName(): boolean {
+    const [{ store }, folder] = [this.#application, this.#folder];
+    const defined = definedFolders(store);
+    if (defined.includes(folder)) return false;
+    const deeper = new RegExp(`holdfast:(?:\\./|${folder})[^}]*/`);
+    return (
+      defined.some((each) => folder.startsWith(each)) ||
+      [...store].some(([name, value]) => name.startsWith(folder) && deeper.test(value))
+    );
   }
 
   async #serve(): Promise<Variables | undefined> {

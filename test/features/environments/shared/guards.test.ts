@@ -79,7 +79,11 @@ describe("a plan for an environment", () => {
   it("neither promotes a manual mark as a setting, nor prints that value", () => {
     const [like = assert.fail()] = variablesIn(folder({ PASSWORD: "hunter2" }, { mark: "true" }));
     const notes = ["the copy is not marked as a non-secret setting, although the original is"];
-    assert.deepEqual(preparePromotion(like, "dev/"), { like, value: "hunter2", notes });
+    assert.deepEqual(preparePromotion(like, [{ prefix: "dev/", secrets: [] }]), {
+      like,
+      value: "hunter2",
+      notes,
+    });
   });
 
   it("renames variables only if their key, tags and policy can follow", async () => {

@@ -137,7 +137,7 @@ describe("the batch for changed variables", () => {
         { getSecretValue, getEnvironment: () => assert.fail() },
         "environment",
       );
-      resolver.enter([current], variablesOf([current]), []);
+      resolver.enter([current], variablesOf([current]));
       const got = new Map<string, string>();
       for (const [key, { secret, key: field }] of variablesOf([current])) {
         got.set(key, String(await resolver.render([{ secretId: secret.name, key: field }])));
