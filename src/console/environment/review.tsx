@@ -301,10 +301,12 @@ function Planned({
     }
     return { name, action, detail, control: leaveOut };
   });
+  const isNew = plan.definitionVersionId === undefined && plan.definition !== undefined;
   const isFirst = ({ action }: { readonly action: string }): number => Number(action === "cannot");
   return (
     <div>
       <Box variant="h3">{prefix}</Box>
+      {isNew && <Box variant="small">This defines the folder as an environment.</Box>}
       <PlanTable items={items.toSorted((one, other) => isFirst(other) - isFirst(one))} />
     </div>
   );
