@@ -259,7 +259,7 @@ describe("an environment on the command line", () => {
     const admin = Workspace.project(node);
     const stranger = await admin.as("ned");
 
-    await stranger.fails("get A", /Ask a manager of APP\/dev\/ for that grant/);
+    await stranger.fails("get A", /Ask an administrator for a grant on/);
   });
 
   it("runs for a policy without batch reads, and causes no denial", async () => {

@@ -191,9 +191,9 @@ export function withoutGuarded({
   definition,
 }: Pick<Plan & Folder, "changes" | "prefix" | "definition">): Plan["changes"] {
   return changes.filter(({ name, action }) => {
-    if (action === "delete" || definition === undefined) return true;
+    if (action === "delete") return true;
     const variable = name.slice(prefix.length);
-    return !isGuardedInEnvironment(variable) || definition.allow.includes(variable);
+    return !isGuardedInEnvironment(variable) || definition?.allow.includes(variable) === true;
   });
 }
 

@@ -1,4 +1,6 @@
-// Release 0.5.0 is the model here: its command line with its server gives the expected result.
+// Release 0.5.0 is the model here: its command line with its server gives the expected result. It
+// also followed references out of the listed folders, and read a folder that the caller saw only in
+// part. This release refuses both, so the projects have neither.
 import assert from "node:assert/strict";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -34,15 +36,20 @@ async function transcript({ name, cli, server, Client }: Pairing, seed: number, 
   using client = new Client({ ...optionsFromEnvironment(server), deadlineMs: hangMs });
   // The further secrets may refer to what does not exist.
   const secrets = [...store].filter(([secret]) => !secret.endsWith("/.environment"));
-  await write(client, new Map([...secrets, random.secret(), random.secret()]));
+  const staysListed = (text: string): boolean =>
+    !random.folders.some((folder) => text.includes(`holdfast:${folder}`));
+  const further = [random.secret(), random.secret()].filter(([, value]) => staysListed(value));
+  await write(client, new Map([...secrets, ...further]));
   const action = random.pick(["secretsmanager:GetSecretValue", "*"]);
-  const user = await createUser(client, `user/${name}${seed}`, random.rights(store), action);
+  const vendor = `${random.app}vendor/`;
+  const rights = { granted: random.some([...random.folders, vendor], 0.88), denied: [] };
+  const user = await createUser(client, `user/${name}${seed}`, rights, action);
 
   const cwd = mkdtempSync(join(parent, "project"));
   const environments = ["dev", "prod", "preview"];
   const lines = environments.map((each) => {
     const folder = `${random.app}${each}/`;
-    return `  ${each}: [${[...definitionOf(store, folder).include, folder].join(", ")}]\n`;
+    return `  ${each}: [${[vendor, ...definitionOf(store, folder).include, folder].join(", ")}]\n`;
   });
   const head = "version: 2\ndefault: dev\noverrides: .env.local\nenvironments:\n";
   writeFileSync(join(cwd, "holdfast.yaml"), head + lines.join(""));
@@ -78,7 +85,8 @@ async function transcript({ name, cli, server, Client }: Pairing, seed: number, 
     await type(caller, ["get", "-e", withOverrides(random.pick(environments)), variable()], String);
   }
   await type(random.pick([server, user]), ["export", "-", "--format", "json", "-e", from], String);
-  await type(server, ["set", "-e", from, `${variable()}=${random.value()}`, "--yes"]);
+  const value = [random.value()].find(staysListed) ?? random.word();
+  await type(server, ["set", "-e", from, `${variable()}=${value}`, "--yes"]);
   await type(server, ["unset", "-e", random.pick(environments), variable(), "--yes"]);
   await type(server, ["promote", from, to, ...random.some(variableNames, 0.1), "--yes"]);
   await type(server, ["export", "-", "--format", "json", "--prefix", random.app], JSON.parse);
