@@ -42,7 +42,8 @@ async function transcript({ name, cli, server, Client }: Pairing, seed: number, 
   await write(client, new Map([...secrets, ...further]));
   const action = random.pick(["secretsmanager:GetSecretValue", "*"]);
   const vendor = `${random.app}vendor/`;
-  const rights = { granted: random.some([...random.folders, vendor], 0.88), denied: [] };
+  const outermost = [...random.folders.slice(0, -1), vendor];
+  const rights = { granted: random.some(outermost, 0.88), denied: [] };
   const user = await createUser(client, `user/${name}${seed}`, rights, action);
 
   const cwd = mkdtempSync(join(parent, "project"));
