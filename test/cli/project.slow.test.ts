@@ -29,7 +29,7 @@ describe("holdfast run in a project", () => {
       "shop/dev/app": '{"A":"dev","B":"b"}',
       "shop/staging/app": '{"a":"stage"}',
       "shared/app": '{"A":"shared","B":"shared","C":"shared"}',
-      "shop/url": "db://{{ holdfast:shop/dev/app#A }}",
+      "urls/db": "db://{{ holdfast:shop/dev/app#A }}",
       other: '{"C":"c"}',
       redirect: '{"HOLDFAST_ENDPOINT":"127.0.0.1:1"}',
       watched: '{"A":"1","B":"1"}',
@@ -37,6 +37,7 @@ describe("holdfast run in a project", () => {
     for (const [name, secretString] of Object.entries(secrets)) {
       await node.client.createSecret({ name, secretString });
     }
+    await node.holdfast("env create urls/ --use shop/dev/app --yes");
   });
 
   after(() => node[Symbol.asyncDispose]());
@@ -143,7 +144,7 @@ describe("holdfast run in a project", () => {
   });
 
   it("carries an override into the values that refer to its secret", async () => {
-    const flags = "--no-mask --from shop/dev/app --env C=shop/url";
+    const flags = "--no-mask --from shop/dev/app --env C=urls/db";
 
     assert.equal((await run(flags)).stdout, "dev,b,db://dev\n");
     assert.equal((await run(`${flags} --set A=mine`)).stdout, "mine,b,db://mine\n");
@@ -153,7 +154,7 @@ describe("holdfast run in a project", () => {
     await node.client.createSecret({ name: "top/A", secretString: "top" });
     writeFileSync(
       file,
-      "environments: { dev: { fromPrefix: [shop/dev/, top/], env: { C: url } } }",
+      "environments: { dev: { fromPrefix: [shop/dev/, top/], env: { C: urls/db } } }",
     );
 
     assert.equal((await run("--no-mask --set A=mine")).stdout, "mine,b,db://mine\n");

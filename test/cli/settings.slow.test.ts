@@ -90,10 +90,11 @@ describe("settings", () => {
       nested: { inner: "a-nested-secret" },
     };
     const tags = [{ key: "holdfast:plain", value: "URL nested" }];
-    await node.client.createSecret({ name: "mixed", secretString: JSON.stringify(value), tags });
+    await node.holdfast("env create mixed/ --use each/API_KEY --yes");
+    await node.client.createSecret({ name: "mixed/a", secretString: JSON.stringify(value), tags });
 
     assert.equal(
-      await printed("--from mixed", "$host $database $URL $nested"),
+      await printed("--from mixed/a", "$host $database $URL $nested"),
       'db.example.com ***** https://example.com/?k=***** {"inner":"*****"}',
     );
   });

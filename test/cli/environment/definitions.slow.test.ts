@@ -173,9 +173,10 @@ describe("a defined environment on the command line", () => {
   it("takes a confirmed guarded variable with a warning, but no break beside it", async () => {
     const admin = await withStaging();
     await admin.store({ "keys/K": "k", "x/K": "{{holdfast:APP/keys/K}}", "x/NODE_OPTIONS": "-v" });
+    await admin.ok("env create APP/x/ --use APP/keys/K --allow NODE_OPTIONS --yes");
     const stdin = "NODE_OPTIONS=--no-warnings\n";
 
-    await admin.fails("promote APP/x/ staging --yes", /--use APP\/keys\/K/);
+    await admin.fails("promote APP/x/ staging --yes", /staging\/ --use APP\/keys\/K/);
     const { exitCode, stdout, stderr } = await admin.type("import - --yes", { stdin });
 
     assert.equal(exitCode, 0, stderr);

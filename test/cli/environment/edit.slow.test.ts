@@ -41,7 +41,10 @@ describe("holdfast edit", () => {
 
     const { stderr } = await space.type("edit", { ...editor(script), stdin: "yes\n" });
 
-    assert.match(stderr, /^update +A .*\ncreate +C .*\ndelete +B\nWould change 3 variables/);
+    assert.match(
+      stderr,
+      /^define .*\nupdate +A .*\ncreate +C .*\ndelete +B\nWould change 3 variables/,
+    );
     assert.deepEqual(await space.variables(), {
       A: "a b",
       C: "a b#1",
@@ -107,7 +110,7 @@ describe("holdfast edit", () => {
 
       assert.match(
         await space.ok("edit --yes", editor(script)),
-        /^update +B .*\nChanged 1 variable/,
+        /^define .*\nupdate +B .*\nChanged 1 variable/,
       );
       assert.deepEqual(await space.variables(), { ...start, B: "é" });
     });

@@ -161,7 +161,8 @@ describe("a command for an environment", () => {
 
   it("does not use an outside secret that it copies, even beside a guarded variable", async () => {
     await admin.store({ "x/K": "{{holdfast:APP/keys/MAIL}}", "x/NODE_OPTIONS": "-v" });
-    await fails("promote APP/x/ APP/dev/ --yes", /--use APP\/keys\/MAIL/);
+    await admin.typed("env create APP/x/ --use APP/keys/MAIL --allow NODE_OPTIONS --yes");
+    await fails("promote APP/x/ APP/dev/ --yes", /dev\/ --use APP\/keys\/MAIL/);
   });
 
   it("names the readers whom a new source locks out", async () => {
