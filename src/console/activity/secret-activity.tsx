@@ -6,6 +6,7 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Table, { type TableProps } from "@cloudscape-design/components/table";
 import { useState, type ReactNode } from "react";
+import { definedFolder } from "../../contract/environment-definition.ts";
 import { useChecks } from "../ui/can.ts";
 import { secretPath, withQuery } from "../ui/links.ts";
 import { PageLink } from "../ui/text.tsx";
@@ -23,6 +24,15 @@ function namesIn({ changes }: Batch): string[] {
   return changes
     .filter(({ entry }) => entry.changes.some((each) => undoable.includes(each)))
     .map(({ history }) => history.name ?? "");
+}
+
+/** The definition that a first write has stored stays, as in `findUndoable`. */
+function withoutFirstDefinition(batch: Batch): Batch {
+  const changes = batch.changes.filter(
+    ({ entry, history: { name = "" } }) =>
+      definedFolder(name) === undefined || !entry.changes.includes("created"),
+  );
+  return changes.length > 0 ? { ...batch, changes } : batch;
 }
 
 /** Those that the user may both read and write. */
@@ -115,7 +125,10 @@ export function SecretActivity({ folder }: { readonly folder: string }): ReactNo
         empty={<Empty title="No recorded changes" />}
         columnDefinitions={[
           ...columnsIn(folder, deleted),
-          { header: "Actions", cell: ({ batch, at }) => at === 0 && undo(batch) },
+          {
+            header: "Actions",
+            cell: ({ batch, at }) => at === 0 && undo(withoutFirstDefinition(batch)),
+          },
         ]}
       />
       {open && (

@@ -64,6 +64,16 @@ describe("the definition of a folder that gets variables", () => {
     assert.deepEqual(await definitionOf("dev/"), {});
   });
 
+  it("stays when the first write is undone", async () => {
+    await lead.typed("set -e APP/dev/ A=1");
+    await lead.typed("set -e APP/dev/ B=2");
+    const [, change] = /^(\S+) .* A added/m.exec(await lead.typed("history -e APP/dev/")) ?? [];
+
+    await lead.typed(`undo ${change} -e APP/dev/ --yes`);
+
+    assert.equal(await lead.stored("dev/"), '{"B":"2"}');
+  });
+
   it("is needed before a reference is promoted to where it would resolve", async () => {
     await lead.store({ "dev/PUBLIC": reference });
 

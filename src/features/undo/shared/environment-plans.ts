@@ -40,11 +40,18 @@ export interface UndoPlan {
 const undoable =
   /^(?:added|changed|rewritten|rotated|removed|restored|overridden|inherited|followed|.*defined|(?:include|uses|allow)_.*)$/;
 
-/** Returns the secrets whose change can be undone, by their folders. */
+/**
+ * Returns the secrets whose change can be undone, by their folders. The definition that a first
+ * write has stored stays, because the readers of later variables need it.
+ */
 export function findUndoable({ items }: EnvironmentChange): ReadonlyMap<string, Set<string>> {
   const byFolder = new Map<string, Set<string>>();
   for (const { folder = "", secret = "", action = "" } of items) {
-    if (undoable.test(action)) byFolder.set(folder, new Set(byFolder.get(folder)).add(secret));
+    const isImplicit =
+      action === "defined" &&
+      items.some((each) => each.folder === folder && each.secret !== secret);
+    if (isImplicit || !undoable.test(action)) continue;
+    byFolder.set(folder, new Set(byFolder.get(folder)).add(secret));
   }
   return byFolder;
 }
