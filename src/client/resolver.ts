@@ -97,14 +97,10 @@ export class Resolver {
 
   /**
    * Makes the secrets of a loaded environment, and the caller's own `./`, resolve as in that
-   * environment. `nextStep` ends the advice to declare a reference.
+   * environment.
    */
-  enter(
-    folders: readonly Folder[],
-    variables: ReadonlyMap<string, Variable>,
-    nextStep?: string,
-  ): void {
-    const scope = scopeOf(folders, variables, nextStep);
+  enter(folders: readonly Folder[], variables: ReadonlyMap<string, Variable>): void {
+    const scope = scopeOf(folders, variables);
     this.#entered = { folders, scope };
     this.evaluator.binding = scope.binding;
   }

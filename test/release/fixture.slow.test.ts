@@ -41,7 +41,7 @@ import {
   type Credentials,
   verifyOffline,
 } from "./observations.ts";
-import { observeProject } from "./project-contents.ts";
+import { declareReferences, observeProject } from "./project-contents.ts";
 import type { Version } from "./released-build.ts";
 import {
   EarlierClock,
@@ -365,6 +365,7 @@ describe("what release 0.5.0 stored", () => {
   async function assertServed(directory: string, args: readonly string[]): Promise<void> {
     await using _node = await startNode(cli, inHome(directory), [...args, "--advertise", host]);
     const project = { cli, folder: home.path, environment: { XDG_CONFIG_HOME: inHome("config") } };
+    await declareReferences(project);
     assertIncludes(await observeProject(project), observed["served"]);
   }
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { startNode } from "./initialized-node.ts";
 import { libfaketime } from "./level-15-contents.ts";
 import { primaryRegion, replicaRegion } from "./observations.ts";
-import { observeProject, outputOf } from "./project-contents.ts";
+import { declareReferences, observeProject, outputOf } from "./project-contents.ts";
 
 /** The regions and the offline copy store addresses, so no other test listens on these. */
 const places = {
@@ -69,6 +69,7 @@ export async function observeEnvironments(site: Site) {
   const listed = JSON.stringify(await site.json("env list"), (key, value: unknown) =>
     key === "LastRead" ? undefined : value,
   );
+  await declareReferences(site.project());
   return {
     variables: await observeProject(site.project()),
     definitions: JSON.parse(listed) as unknown,

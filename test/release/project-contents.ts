@@ -1,4 +1,5 @@
 // What the fixture of 0.5.0 has: a project of version 2 with layers, references and overrides.
+import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { parseEnv, promisify } from "node:util";
 import { commandLine } from "../support/built-executable.ts";
@@ -7,6 +8,19 @@ interface Project {
   readonly cli: string;
   readonly folder: string;
   readonly environment: Readonly<Record<string, string>>;
+}
+
+/** The upgrade step: runs the commands with which `doctor` says to declare the references. */
+export async function declareReferences(project: Project): Promise<void> {
+  const report = await outputOf(project, ["doctor"]).catch(
+    ({ stdout }: { stdout: string }) => stdout,
+  );
+  const advised = Array.from(
+    report.matchAll(/"holdfast (env \w+ \S+ --use \S+)"/g),
+    ([, line = ""]) => line,
+  );
+  assert.notDeepEqual(advised, []);
+  for (const line of new Set(advised)) await outputOf(project, [...line.split(" "), "--yes"]);
 }
 
 /** What a program gets from `run`, `get`, `list` and `export` in each environment. */

@@ -20,7 +20,7 @@ import { printWarning } from "../core/output.ts";
 import { warningOf, type PartialNotice } from "../core/partial-list.ts";
 import { referenceTo } from "../../features/environments/shared/binding.ts";
 import { Delivery, requireAllowed } from "../../features/environments/shared/delivery.ts";
-import { adviseConversion, findGaps } from "../run/listed-variables.ts";
+import { findGaps } from "../run/listed-variables.ts";
 import { Listing, type ListedFolder } from "../run/listing.ts";
 import type { Environment } from "../run/project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -186,7 +186,7 @@ export class Session implements Disposable {
   #update(folders: readonly ListedFolder[]): void {
     this.folders = folders;
     this.variables = variablesOf(folders);
-    this.resolver.enter(folders, this.variables, adviseConversion(this.environment));
+    this.resolver.enter(folders, this.variables);
   }
 
   /** As the server's read would deliver it, so call it once. Rejects as the resolver does. */

@@ -52,15 +52,8 @@ export async function environmentVariables(
   if (variables.size === 0 && folders.at(-1)?.definition === undefined) {
     throw noVariables(environment);
   }
-  resolver.enter(folders, variables, adviseConversion(environment));
+  resolver.enter(folders, variables);
   return variables;
-}
-
-/** A project file of version 2 ignores definitions, so a declaration alone would change nothing. */
-export function adviseConversion({ definition }: Environment): string {
-  return definition
-    ? ""
-    : `, and convert the project with ${quotedCommand("setup", "APPLICATION")}`;
 }
 
 /** Says why the folders may lack variables: the caller sees only a part, or one is missing. */

@@ -35,13 +35,15 @@ const maxListed = 5_000;
 /**
  * A target says what to read. A string, such as "shop/prod/", names a folder with a definition. An
  * array, such as ["shared/", "shop/prod/"], is a plain list: its folders are read in that order,
- * and their definitions are ignored. A plain list has at least one folder.
+ * and of their definitions only `uses` counts. A plain list has at least one folder.
  */
 export type Target = string | readonly string[];
 
 export interface StoredFolder {
   readonly prefix: string;
   readonly definition: Definition | undefined;
+  /** The outside secrets that the folder has declared. A plain list has them too. */
+  readonly uses: readonly string[];
   /** This is the secret whose value is `definition`. */
   readonly definedBy: SecretRecord | undefined;
   /**
@@ -171,7 +173,7 @@ class Listing {
       );
       return this.#buildFolder(prefix, secrets);
     });
-    const uses = folders.flatMap(({ definition }) => definition?.uses ?? []);
+    const uses = folders.flatMap((folder) => folder.uses);
     const used = new Map(uses.map((name) => [name, find(name)]));
     const subfolders = [...this.#isEnvironment.keys()];
     const nestedDefinitions = subfolders.flatMap((each) => find(definitionName(each)) ?? []);
@@ -185,10 +187,12 @@ class Listing {
     if (members.filter(givesVariables).length > maxSecretsInFolder) {
       throw new ResolveError(`More than ${maxSecretsInFolder} secrets have the prefix "${prefix}"`);
     }
-    const definedBy =
-      this.#definitions === "apply" ? findDefinition(this.#call, prefix) : undefined;
+    const stored = findDefinition(this.#call, prefix);
+    const definedBy = this.#definitions === "apply" ? stored : undefined;
     const definition = definedBy && readDefinition(this.#call, definedBy);
-    return { prefix, definition, definedBy, members };
+    const uses =
+      definition?.uses ?? stored?.definition?.sources.filter((each) => !each.endsWith("/")) ?? [];
+    return { prefix, definition, uses, definedBy, members };
   }
 
   async #list(prefix: string): Promise<void> {

@@ -109,13 +109,16 @@ export class Views {
         details: withDetails ? this.#describeDetails(each) : undefined,
       }));
     const used = [...this.#snapshot.used.values()].filter((each) => each !== undefined);
-    return this.#buildResponse({ used: withDetails ? describeVisible(used) : [] }, (folder) => {
-      const view = { ...this.#markIfPartial(folder), secrets: describeVisible(folder.members) };
-      if (!withDetails || view.isPartial === true) return view;
-      const wanted = { name: folder.prefix, level: "read" };
-      const { records } = deps.access.known;
-      return { ...view, requestablePrefix: requestableFolder(records, caller.principal, wanted) };
-    });
+    return this.#buildResponse(
+      { used: withDetails && this.#isDefined ? describeVisible(used) : [] },
+      (folder) => {
+        const view = { ...this.#markIfPartial(folder), secrets: describeVisible(folder.members) };
+        if (!withDetails || view.isPartial === true) return view;
+        const wanted = { name: folder.prefix, level: "read" };
+        const { records } = deps.access.known;
+        return { ...view, requestablePrefix: requestableFolder(records, caller.principal, wanted) };
+      },
+    );
   }
 
   /**
@@ -274,7 +277,9 @@ export class Views {
       const { prefix, definition, definedBy } = folder;
       watched.add(prefix);
       if (definition === undefined || !maySeeDefinition(this.#call, prefix)) {
-        return { prefix, ...this.#describeUnseen(folder, fields), ...folderFields?.(folder) };
+        const unseen = this.#describeUnseen(folder, fields);
+        for (const name of unseen.uses ?? []) watched.add(name);
+        return { prefix, ...unseen, ...folderFields?.(folder) };
       }
       for (const name of definition.uses) watched.add(name);
       const definitionVersionId = definedBy?.definition?.versionId;
@@ -287,17 +292,16 @@ export class Views {
   }
 
   /**
-   * Returns what a client must know of a definition that it does not get. A plain list says whether
-   * a folder is protected, which keeps personal overrides out. A hidden definition lists those of
-   * its `uses` that are in the response, so that the client follows the same references.
+   * Returns what a client must know of a definition that it does not get. Protection keeps personal
+   * overrides out of a plain list, and `uses` makes the client follow the same references. A hidden
+   * definition gives only those of its `uses` that are in the response.
    */
-  #describeUnseen({ prefix, definition }: StoredFolder, { used = [] }: Response): FolderView {
-    if (definition === undefined) {
-      const isProtected = findDefinition(this.#call, prefix)?.definition?.isProtected;
-      return isProtected && maySeeDefinition(this.#call, prefix) ? { isProtected } : {};
+  #describeUnseen({ prefix, uses }: StoredFolder, { used = [] }: Response): FolderView {
+    const stored = findDefinition(this.#call, prefix);
+    if (stored !== undefined && maySeeDefinition(this.#call, prefix)) {
+      return { uses, isProtected: stored.definition?.isProtected };
     }
-    const uses = definition.uses.filter((name) => used.some((each) => each.name === name));
-    return uses.length > 0 ? { definition: { include: [], uses, allow: [] } } : {};
+    return { uses: uses.filter((name) => used.some((each) => each.name === name)) };
   }
 
   #describeVariable(variable: Variable, value?: string): VariableView {

@@ -101,7 +101,17 @@ describe("the definition of a folder that gets variables", () => {
     assert.match(output, /access grant readers\/APP\/dev\/ read APP\/vault\/KEY"/);
   });
 
-  it("is ignored by a project file of version 2, but its protection is not", async () => {
+  it("declares a reference also for a project file of version 2", async () => {
+    lead.write("holdfast.yaml", "version: 2\nenvironments: {dev: [APP/base/, APP/dev/]}");
+    await lead.store({ "base/A": reference, "dev/B": "1" });
+    assert.match((await lead.here("get A")).output, /outside the environment/);
+
+    await lead.typed("env create APP/base/ --use APP/vault/KEY --yes");
+
+    assert.equal(await lead.typed("get A"), "hunter2");
+  });
+
+  it("gives a project file of version 2 its protection, but not its includes", async () => {
     lead.write("holdfast.yaml", "version: 2\noverrides: .env.local\nenvironments: {dev: APP/dev/}");
     lead.write(".env.local", "A=mine\n");
     await lead.store({ "dev/A": "stored" });

@@ -24,7 +24,7 @@ import {
 import type { Binding, Evaluator, Scope } from "./evaluator.ts";
 import { isLive, formatOrigin, type Folder, type Variable } from "./variables.ts";
 
-export type DefinedFolder = Pick<Folder, "prefix" | "definition">;
+export type DefinedFolder = Pick<Folder, "prefix" | "definition" | "uses">;
 
 /**
  * Returns a reference to the variable's origin. Throws `ResolveError` if several origins set the
@@ -161,7 +161,7 @@ export function mayReferOutside(
   const containing = folders.filter(({ prefix }) => from.startsWith(prefix));
   const [innermost] = containing.sort((one, other) => other.prefix.length - one.prefix.length);
   return folders.some((folder) => {
-    const uses = folder.definition?.uses ?? [];
+    const uses = folder.definition?.uses ?? folder.uses ?? [];
     const isHome = folder === folders.at(-1);
     const applies = isHome || (innermost ? folder === innermost : uses.includes(from));
     return applies && uses.includes(name);
@@ -188,12 +188,10 @@ export const leasedReason = `that secret is leased, so only ${quotedCommand("run
 
 /**
  * Returns the scope in which a client resolves the values of an environment that it has loaded.
- * `nextStep` ends the advice to declare a reference.
  */
 export function scopeOf(
   folders: readonly Folder[],
   variables: ReadonlyMap<string, Variable>,
-  nextStep = "",
 ): Scope {
   const isDefined = folders.at(-1)?.definition !== undefined;
   // A secret in a subfolder may belong to a nested environment. Only the server knows, so such a
@@ -213,7 +211,7 @@ export function scopeOf(
       const isAllowed = names.some(
         (each) => contains(each) || mayReferOutside(folders, each, from),
       );
-      return isAllowed ? undefined : describeOutside(folders, secretId) + nextStep;
+      return isAllowed ? undefined : describeOutside(folders, secretId);
     },
   };
 }

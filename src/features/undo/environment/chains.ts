@@ -76,6 +76,6 @@ export class Chains {
 
 /** Without a definition, a reference means the same whatever else the folder holds. */
 function unlisted(prefix: string): Snapshot {
-  const folder = { prefix, definition: undefined, definedBy: undefined, members: [] };
+  const folder = { prefix, definition: undefined, uses: [], definedBy: undefined, members: [] };
   return { folders: [folder], used: new Map(), nestedDefinitions: [], contains: () => false };
 }
