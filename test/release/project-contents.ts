@@ -1,6 +1,8 @@
 // What the fixture of 0.5.0 has: a project of version 2 with layers, references and overrides.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { parseEnv, promisify } from "node:util";
 import { commandLine } from "../support/built-executable.ts";
 
@@ -26,7 +28,11 @@ export async function declareReferences(project: Project): Promise<void> {
 /** What a program gets from `run`, `get`, `list` and `export` in each environment. */
 export async function observeProject(project: Project): Promise<Record<string, unknown>> {
   const observed: Record<string, unknown> = {};
-  for (const name of ["dev", "prod", "preview"]) {
+  const file = join(project.folder, "holdfast.yaml");
+  const stored = readFileSync(file, "utf8");
+  for (const name of ["prod", "preview", "dev"]) {
+    // The old releases applied the overrides everywhere, and this one only to the default.
+    writeFileSync(file, stored.replace("default: dev", `default: ${name}`));
     const holdfast = (command: string, ...words: readonly string[]): Promise<string> =>
       outputOf(project, [command, ...(name === "dev" ? [] : ["-e", name]), ...words]);
     const [run, get, list, json, env] = await Promise.all([
