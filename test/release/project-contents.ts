@@ -18,7 +18,7 @@ export async function declareReferences(project: Project): Promise<void> {
     ({ stdout }: { stdout: string }) => stdout,
   );
   const advised = Array.from(
-    report.matchAll(/"holdfast (env \w+ \S+ --use \S+)"/g),
+    report.matchAll(/"holdfast (env \w+ \S+ --use [^"]+)"/g),
     ([, line = ""]) => line,
   );
   assert.notDeepEqual(advised, []);

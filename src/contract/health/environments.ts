@@ -42,13 +42,19 @@ export async function checkUndefinedFolders(
   if (listed.some(({ check }) => check === undefined)) {
     gaps.push(notCheckedYet("a server of 0.9.0 cannot list undeclared references"));
   }
+  // A definition must resolve from the start, so one command declares all of a folder's references.
+  const targetsOf = (prefix: string): string[] => {
+    const own = listed.filter((each) => each.prefix === prefix);
+    const all = own.flatMap(({ check }) => check?.undeclared ?? []);
+    return [...new Set(all.flatMap(({ target }) => target ?? []))];
+  };
   const problems = listed.flatMap(({ prefix = "", check }) =>
     (check?.undeclared ?? []).map(({ secret, target }) =>
       warningOf(
         `${secret} refers to ${target}, which no definition allows.`,
         /^\/?$/.test(prefix)
           ? "Store the value in an environment, which can declare that."
-          : adviseDeclaring(quotedCommand("env create", prefix, { use: target })),
+          : adviseDeclaring(quotedCommand("env create", prefix, { use: targetsOf(prefix) })),
       ),
     ),
   );

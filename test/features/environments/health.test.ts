@@ -127,6 +127,19 @@ describe("the health check of environments", () => {
     assert.equal(await check({ run, by: await shop.user(unreadable("plain/A")) }), "");
   });
 
+  it("advises one command for all references of such a folder, also into a subfolder", async () => {
+    await shop.store(
+      put("plain/A", "{{holdfast:keys/MAIL}}"),
+      put("plain/B", "{{holdfast:./x/C}}"),
+    );
+
+    const lines = (await check({ run: checkUndefinedFolders })).split("\n");
+
+    assert.equal(lines.length, 2);
+    for (const line of lines)
+      assert.match(line, /create plain\/ --use keys\/MAIL --use plain\/x\/C"/);
+  });
+
   it("says what its bounds left out", async () => {
     await shop.store(
       define("prod/"),
