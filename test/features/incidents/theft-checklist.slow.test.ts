@@ -160,7 +160,7 @@ describe("the checklist of a theft", () => {
 
   it("has the rows of a linked region", async () => {
     const responses: Record<string, unknown> = {
-      ListExposures: { exposures: [] },
+      ListExposures: { exposures: [], keysReplacedAt: Date.now() },
       ListRegions: { regions: [{ region: "far", clusterId: "c" }], identityRegions: ["far"] },
       CallRegion: { response: JSON.stringify(await node.client.listExposures({ withRows: true })) },
     };

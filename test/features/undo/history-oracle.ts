@@ -325,6 +325,11 @@ class Play {
         this.#count(attempt === 0 ? "restore" : "restore after an undo");
         return;
       }
+      const [, declaration] = /first run "holdfast (env update .*?)"/.exec(output) ?? [];
+      if (declaration !== undefined) {
+        await this.#space.typed(`${declaration} --yes`);
+        continue;
+      }
       const [, undo] = /"holdfast (undo .*?)"/.exec(output) ?? [];
       const undone = undo && (await this.#space.here(`${undo} --yes`));
       if (undone && undone.exitCode === 0) continue;
