@@ -136,7 +136,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     check: "status/versions",
     when: "an unfinished upgrade",
     cause: members({ version: "0.2.0" }),
-    prints: /^warning: .* 0\.2\.0 on second\. Finish the upgrade/,
+    prints: /^warning: .* 0\.2\.0 on second; .* Finish the upgrade/,
     remedy: repairMembers,
   },
   {
