@@ -208,7 +208,7 @@ describeConsole(
 
       await openFolder("shop/", "staging/");
       await page.getByRole("tab", { name: "Activity" }).click();
-      await button(page, "Undo 2 changes").click();
+      await button(page, "Undo").first().click();
       await button(dialogOf(page), "Preview").click();
       await confirm(page, "Change 2 secrets");
       assert.equal(await storedValue(harness, "shop/staging/API_KEY"), "old");
