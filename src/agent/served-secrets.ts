@@ -53,8 +53,8 @@ export class ServedSecrets {
 
   /**
    * Reads the doubtful secrets until one is denied, and then the next secret in turn. Only a read
-   * judges a role's secret, a key or an environment's sources. So a call usually costs the server one
-   * check of permissions and one read, however many secrets are in use.
+   * judges a role's secret, a key or an environment's sources. So a call usually costs the server
+   * one check of permissions and one read, however many secrets are in use.
    */
   async recheck(): Promise<void> {
     const inUse = this.#listInUse();

@@ -15,7 +15,7 @@ interface Project {
 /** The upgrade step: runs the commands with which `doctor` says to declare the references. */
 export async function declareReferences(project: Project): Promise<void> {
   const report = await outputOf(project, ["doctor"]).catch(
-    ({ stdout }: { stdout: string }) => stdout,
+    (error: unknown) => (error as { stdout: string }).stdout,
   );
   const advised = Array.from(
     report.matchAll(/"holdfast (env \w+ \S+ --use [^"]+)"/g),

@@ -116,7 +116,8 @@ export function adviseShare(
   uses: readonly string[] = [],
 ): (error: unknown) => never {
   return (error) => {
-    const { needsOn, resource = "" } = (isCallError(error) && error.denial) || {};
+    const denial = isCallError(error) ? error.denial : undefined;
+    const { needsOn, resource = "" } = denial ?? {};
     // The denial names a whole folder, but the use of one secret needs no more than that secret.
     const source = needsOn && (uses.find((name) => name === secretNameIn(resource)) ?? needsOn);
     // An administrator is told how to give themselves the right, and need not ask anyone.

@@ -136,8 +136,9 @@ describe("the health check of environments", () => {
     const lines = (await check({ run: checkUndefinedFolders })).split("\n");
 
     assert.equal(lines.length, 2);
-    for (const line of lines)
+    for (const line of lines) {
       assert.match(line, /create plain\/ --use keys\/MAIL --use plain\/x\/C"/);
+    }
   });
 
   it("says what its bounds left out", async () => {

@@ -21,7 +21,7 @@ const refusals: readonly unknown[] = [
 
 /**
  * Returns the change that gives the folder an empty definition, or undefined if it has one or must
- * stay plain. The change fails if another writer has stored one meanwhile. `region` takes the write.
+ * stay plain. The change fails if another writer stores one first. `region` takes the write.
  */
 export async function planImplicitDefinition(
   client: ApiClient,

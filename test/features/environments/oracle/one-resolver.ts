@@ -138,7 +138,7 @@ class Comparison {
   }
 
   /**
-   * A secret of a plain folder that is named by itself belongs to an environment around that folder.
+   * A secret of a plain folder, if named by itself, belongs to an environment around that folder.
    * If there is none, its references stay out of the subfolders.
    */
   #differsByName(): boolean {
