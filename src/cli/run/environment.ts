@@ -77,7 +77,7 @@ interface Variable {
   readonly origin: string;
   /** The prefix that found its secret. */
   readonly prefix?: string;
-  /** This is present if it is a variable of the environment. */
+  /** Only a variable that comes from the Holdfast environment has a stored form. */
   readonly stored?: StoredVariable;
 }
 
@@ -217,7 +217,7 @@ function requireHarmless({ name, origin }: Variable, { project }: Sources): void
   );
 }
 
-/** Those that no source has set. */
+/** Returns the inherited variables that no source has set. */
 function inheritedVariables(sources: Sources, chosen: ReadonlyMap<string, unknown>): Variable[] {
   const origin = "the environment";
   const all = Object.entries(withoutOwnCredentials(sources.inherited, sources.tokens));
