@@ -32,7 +32,7 @@ const inUseMs = 5 * 60_000;
 
 export class ServedSecrets {
   readonly #deps: Required<ServedSecretsDeps>;
-  /** The one that was read longest ago, by a client or by `recheck`, comes first. */
+  /** The secret that was read longest ago, by a client or by `recheck`, comes first. */
   readonly #served = new Map<string, Served>();
 
   constructor(deps: ServedSecretsDeps) {
@@ -44,7 +44,7 @@ export class ServedSecrets {
     return this.#listInUse().some(({ isDenied }) => isDenied);
   }
 
-  /** Reads for a client, through the cache's method of that name. */
+  /** Reads a secret for a client. `method` names the cache's method to call. */
   read(request: SecretRequest, method: "get" | "refresh" = "get"): Promise<CachedSecret> {
     const served = this.#served.get(keyOf(request)) ?? { request, requestedAt: 0, isDenied: false };
     served.requestedAt = this.#deps.clock.monotonicMs();

@@ -30,7 +30,7 @@ const controls: Readonly<Record<string, string>> = {
   v: "\v",
 };
 
-/** It leaves out `NAME: value`, so that YAML from a pipe is not read by the rules of .env files. */
+/** `NAME: value` does not match, so that YAML from a pipe is not read as a .env file. */
 const ordinaryAssignment =
   /(?:export[ \t]+)?(?<key>[\p{L}\p{N}_.-]+)[ \t]*=(?<raw>[ \t]*(?:'[^']*'|"(?:\\[^]|[^"\\])*")|(?![ \t]*['"])[^\n]*)[ \t]*(?:#[^\n]*)?(?=\n|$)/uy;
 

@@ -26,7 +26,7 @@ export interface Assignment {
   readonly lastLine: number;
   /** False for a word on its own, which may be a piece of a value and is never shown. */
   readonly isKey: boolean;
-  /** The quotation mark with which its value begins, if it has one. */
+  /** The quotation mark with which the value begins, if the value is quoted. */
   readonly quote: string | undefined;
   /** It ends at a # that does not look like a comment. */
   readonly isCut: boolean;

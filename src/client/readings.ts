@@ -24,7 +24,7 @@ export interface Reading {
   changes: number;
   /** The sources that changed during the request. Only its response says which of them matter. */
   readonly changedSources: Set<string>;
-  /** Callers have stopped waiting for it, and take the cached value. */
+  /** Callers have stopped waiting for this read, and take the cached value. */
   isSlow?: true;
 }
 

@@ -226,7 +226,7 @@ export class SecretCache implements Disposable {
     return `SecretCache { entries: ${this.size}, bytes: ${this.bytes} }`;
   }
 
-  /** Without this, an outage would hold callers for the client's deadline every few seconds. */
+  /** Gives a slow read's callers the cached value, so that an outage does not hold them up. */
   async #limitWait(reading: Reading): Promise<void> {
     await this.#world.wait(slowReadMs, this.#closing.signal);
     const entry = this.#store.find(reading.key);

@@ -67,7 +67,7 @@ export async function completeAccess(access: Access, folder?: string): Promise<C
   return (await import("./workload.ts")).completeWorkload(options, workload, { folder, service });
 }
 
-/** The variables that a profile has a setting for, each without a value. */
+/** Spreading this object over `process.env` unsets each variable that a profile replaces. */
 const replacedByProfile: Settings = Object.fromEntries(
   Object.keys(settingsOf({ endpoint: "" })).map((name) => [name, undefined]),
 );

@@ -189,7 +189,10 @@ export class Session implements Disposable {
     this.resolver.enter(folders, this.variables);
   }
 
-  /** As the server's read would deliver it, so call it once. Rejects as the resolver does. */
+  /**
+   * Returns the value that the server's read would deliver. Call this once for each variable,
+   * because each call counts toward the environment's size. Rejects as the resolver does.
+   */
   async deliver(variable: Variable): Promise<string> {
     const value = await this.resolver.resolve([referenceTo(variable)]);
     requireAllowed(variable, this.folders);

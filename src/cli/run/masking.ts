@@ -40,7 +40,7 @@ const hashBits = 24;
  * decides the others.
  */
 export class Masker {
-  /** The patterns that it has replaced. */
+  /** The patterns that this masker has replaced so far. */
   readonly matched = new Set<string>();
   /** Sorted. */
   readonly #patterns: readonly string[];

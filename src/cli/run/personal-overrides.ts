@@ -1,5 +1,5 @@
-// Keeps personal overrides out of a protected environment. Only the project's default environment
-// has any (project.ts), and only the server's response says whether that is protected.
+// Keeps personal overrides out of a protected environment. They apply only to the project's default
+// environment (project.ts), and only the server's response says whether that one is protected.
 import type { HoldfastClient } from "../../client/client.ts";
 import type {
   GetEnvironmentRequest,
@@ -7,7 +7,7 @@ import type {
 } from "../../generated/public-contract.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
-/** The environment's own folder is the last. */
+/** These are an environment's folders, and the last is the environment's own. */
 type Folders = readonly { readonly isProtected?: boolean | undefined }[];
 
 export interface EnvironmentRequest extends GetEnvironmentRequest {

@@ -30,7 +30,7 @@ export interface Project {
   readonly sources: ReadonlyMap<string, NamedSources>;
 }
 
-/** As --from, --from-prefix, --env and --upcase. */
+/** The fields mean the same as the flags --from, --from-prefix, --env and --upcase of `run`. */
 export interface NamedSources {
   readonly from?: string[];
   readonly fromPrefix?: string[];

@@ -41,7 +41,7 @@ export interface Environment {
   readonly isDefault?: true;
   /** The command needs no variable, so no value is read. */
   readonly isUnread?: true;
-  /** The project's file of personal overrides, which need not exist. Only the default has it. */
+  /** The file of personal overrides, which need not exist. Only the default environment has one. */
   readonly overrides?: { readonly root: string; readonly path: string } | undefined;
   /** This is absent if the command names a folder that is not one of the project's. */
   readonly project?: { readonly file: string; readonly allow: readonly string[] };

@@ -22,7 +22,7 @@ export interface Relay {
   readonly patterns: readonly string[];
   /** That of the relay which it takes over from. */
   readonly state?: MaskerState;
-  /** Present if the output may be data. It is called however the relay ends. */
+  /** This callback is present if the output may be data, and is called however the relay ends. */
   readonly onEnd?: ((relayed: Relayed) => void) | undefined;
 }
 

@@ -37,7 +37,7 @@ interface Options extends Batch, Pick<EffectContext, "reviewed"> {
 }
 
 export interface ShownEffect {
-  /** It is absent until the dry run has succeeded. */
+  /** The batch's effect is absent until the dry run has succeeded. */
   readonly known: BatchEffect | undefined;
   readonly view: ReactNode;
   /** The breaks and lock-outs, which belong beside the button. */

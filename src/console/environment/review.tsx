@@ -159,7 +159,7 @@ function laterNotice(folders: readonly string[]): ReactNode {
   );
 }
 
-/** A declaration waits for the effect, without which it counts as refused. */
+/** Until the batch's effect is known, every declaration counts as refused. */
 function checkDeclarations(
   plans: Plans["plans"],
   effect: BatchEffect | undefined,

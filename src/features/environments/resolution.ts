@@ -117,7 +117,7 @@ export interface Link {
   isOpen: boolean;
   /** Holds the IDs of the links to which this value refers directly. */
   readonly refersTo: Set<string>;
-  /** Names the outside secrets among those, which no definition allows this value to reach. */
+  /** Names the outside secrets to which this value refers, although no definition allows it. */
   readonly undeclared: Set<string>;
 }
 

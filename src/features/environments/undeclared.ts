@@ -21,7 +21,7 @@ import { folderNamed } from "./shared/variables.ts";
 import { givesVariables } from "./snapshot.ts";
 import { Sources } from "./sources.ts";
 
-/** This applies to an environment, and to a page of folders. See docs/reference/health.md. */
+/** This limit applies to one environment, or one page of folders. See docs/reference/health.md. */
 const maxUndeclared = 100;
 
 type Referrer = Quoted & { readonly undeclared: ReadonlySet<string> };

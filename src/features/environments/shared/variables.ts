@@ -54,7 +54,7 @@ export interface Folder {
   readonly secrets: readonly FolderSecret[];
   /** An environment counts as having a definition only if its last folder has one. */
   readonly definition?: Definition | undefined;
-  /** These stand in for the `uses` of a definition that is ignored or hidden. */
+  /** Names the declared outside secrets if the folder's definition is ignored or hidden. */
   readonly uses?: readonly string[];
 }
 

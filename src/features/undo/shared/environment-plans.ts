@@ -103,7 +103,10 @@ async function planSecrets(
   return { items, changedAgain: changedAgain.sort() };
 }
 
-/** Since a declaration was removed, anyone may have stored a reference that it would resolve. */
+/**
+ * Refuses to bring back an entry of `uses`. While the entry was absent, any writer may have stored
+ * a reference to that secret, and the entry would make that reference resolve.
+ */
 async function refuseDeclaration(
   source: UndoSource,
   { name, change }: RestoreItem,
