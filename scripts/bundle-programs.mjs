@@ -217,7 +217,7 @@ function inputOptions() {
   };
 }
 
-/** Every module that the source names as `#bundled/…` or `compiledProgram("…")`. */
+/** Every module that the source names in `#bundled/…`, `compiledProgram` or `compiledWorker`. */
 function findPrograms() {
   /** @type {Set<string>} */
   const programs = new Set();
@@ -225,15 +225,17 @@ function findPrograms() {
   for (const name of globSync("src/**/*.ts", { exclude }).sort()) {
     const code = readFileSync(name, "utf8");
     if (
-      /compiledProgram\((?!")|import\.meta\.(dirname|filename|resolve)|\.[jt]s", import\.meta/.test(
+      /compiled(Program|Worker)\((?!")|import\.meta\.(dirname|filename|resolve)|\.[jt]s", import\.meta/.test(
         code,
       )
     ) {
       throw new Error(
-        `${name} locates a file in a way that fails in the installed package. Use compiledProgram("folder/name") with a literal for a program, or packageFolder() for a data file.`,
+        `${name} locates a file in a way that fails in the installed package. Use compiledProgram("folder/name") with a literal for a program, or readPackageFile() for a data file.`,
       );
     }
-    for (const [, program = ""] of code.matchAll(/(?:"#bundled\/|compiledProgram\(")([^"]+)"/g)) {
+    for (const [, program = ""] of code.matchAll(
+      /(?:"#bundled\/|compiled(?:Program|Worker)\(")([^"]+)"/g,
+    )) {
       if (existsSync(`src/${program}.ts`)) programs.add(program);
     }
   }

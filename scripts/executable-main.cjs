@@ -1,17 +1,11 @@
 // The first code that the executable runs. The executable contains each file of the package, which
 // appears to the code under the path EXECUTABLE/PATH, which cannot exist on disk.
 //
-// The command and the key programs run straight from those files. The executable also stands in
-// for `node` when Holdfast starts another process of its own (src/base/executable.ts).
+// The command, the key programs and the drivers run straight from those files. The executable also
+// stands in for `node` when Holdfast starts another process of its own (src/base/executable.ts).
 "use strict";
 const path = require("node:path");
-const { getRawAsset } = require("node:sea");
-const { loadFrom } = require("./load-bundle.cjs");
-
-const root = `${process.execPath}/`;
-const contents = getRawAsset("contents");
-/** @type {{ places: Record<string, [offset: number, length: number]> }} */
-const { places } = JSON.parse(Buffer.from(getRawAsset("index")).toString());
+const { loadPacked } = require("./load-bundle.cjs");
 
 /** The bundled program of each link, and the function that runs it. */
 const keyPrograms = new Map([
@@ -22,30 +16,19 @@ const keyPrograms = new Map([
   ],
 ]);
 
-/** @param {string} file */
-function readPacked(file) {
-  const place = places[file.slice(root.length)];
-  if (place === undefined) throw new Error(`The executable does not contain ${file}.`);
-  return Buffer.from(contents, ...place);
-}
-
 /** @param {string} program Its path in src/, without an extension. */
 function loadProgram(program) {
   const group = program.startsWith("cli/") ? "cli" : "node";
-  const exported = loadFrom(`./${program.replaceAll("/", ".")}.cjs`, {
-    folder: `${root}dist/bundled/chunks/${group}`,
-    readCode: (file) => readPacked(file).toString(),
-    readCache: (file) => (file.slice(root.length) in places ? readPacked(file) : undefined),
-    // In an executable, this loads only the modules of Node.js itself.
-    requireOther: require,
-  });
+  const entry = `./${program.replaceAll("/", ".")}.cjs`;
+  // In an executable, `require` loads only the modules of Node.js itself.
+  const exported = loadPacked(process.execPath, group, entry, require);
   return /** @type {Record<string, () => Promise<number>>} */ (exported);
 }
 
 /** @param {string} file What `compiledProgram` has returned, or a file of the unpacked package. */
 function runFile(file) {
-  const bundled = `${root}dist/bundled/`;
-  if (file.startsWith(bundled)) loadProgram(file.slice(bundled.length, -".js".length));
+  const packed = "/dev/null/";
+  if (file.startsWith(packed)) loadProgram(file.slice(packed.length));
   else require("node:module").runMain(file);
 }
 

@@ -13,7 +13,7 @@ if (parseInt(process.versions.node) < 26) {
 const { existsSync, readFileSync } = require("node:fs");
 const { createRequire, isBuiltin } = require("node:module");
 const path = require("node:path");
-const { isSea } = require("node:sea");
+const { getRawAsset, isSea } = require("node:sea");
 const { Script } = require("node:vm");
 
 /** The folder of the cache, which is valid only for the Node.js that made it. */
@@ -37,17 +37,46 @@ function compile(filename, cachedData, code = readFileSync(filename, "utf8")) {
 function load(group, entry) {
   const folder = path.join(__dirname, "chunks", group);
   const plainRequire = createRequire(path.join(folder, entry));
+  if (isSea()) {
+    return loadPacked(path.join(__dirname, "../.."), group, entry, confined(plainRequire));
+  }
   // Source maps and coverage work only for code that Node.js loads itself.
   const isObserved = process.sourceMapsEnabled || "NODE_V8_COVERAGE" in process.env;
   const hasCache = existsSync(path.join(folder, runtime));
-  if (!isSea() && (isObserved || !hasCache)) return plainRequire(entry);
+  if (isObserved || !hasCache) return plainRequire(entry);
   return loadFrom(entry, {
     folder,
     readCode: (file) => readFileSync(file, "utf8"),
     // A large driver has no cache, and the clean-up of an image may have deleted any other.
     readCache: (file) => (existsSync(file) ? readFileSync(file) : undefined),
-    requireOther: isSea() ? confined(plainRequire) : plainRequire,
+    requireOther: plainRequire,
   });
+}
+
+/**
+ * Loads the chunks from within the executable. A node loads some months after its start, when its
+ * unpacked folder may be gone.
+ *
+ * @param {string} root The folder in which the package appears to the code.
+ * @param {string} group
+ * @param {string} entry
+ * @param {Source["requireOther"]} requireOther
+ */
+function loadPacked(root, group, entry, requireOther) {
+  const contents = getRawAsset("contents");
+  /** @type {{ places: Record<string, [offset: number, length: number]> }} */
+  const { places } = JSON.parse(Buffer.from(getRawAsset("index")).toString());
+  const read = (/** @type {string} */ file) => {
+    const place = places[file.slice(root.length + 1)];
+    return place && Buffer.from(contents, ...place);
+  };
+  const readCode = (/** @type {string} */ file) => {
+    const code = read(file);
+    if (code === undefined) throw new Error(`The executable does not contain ${file}.`);
+    return code.toString();
+  };
+  const folder = `${root}/dist/bundled/chunks/${group}`;
+  return loadFrom(entry, { folder, readCode, readCache: read, requireOther });
 }
 
 /**
@@ -86,4 +115,4 @@ function loadFrom(entry, { folder, readCode, readCache, requireOther }) {
   return requireChunk(entry);
 }
 
-module.exports = { compile, load, loadFrom, runtime };
+module.exports = { compile, load, loadPacked, runtime };

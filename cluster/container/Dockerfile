@@ -17,7 +17,8 @@ RUN command -v tini || { apt-get update && apt-get install --yes --no-install-re
 RUN npm install --global --prefix /usr/local --ignore-scripts --no-audit --no-fund \
       --cache /tmp/npm /tmp/holdfast.tgz \
     && rm -r /tmp/npm /tmp/holdfast.tgz \
-    && install -d -o 10001 -g 10001 -m 700 /var/lib/holdfast /var/backups/holdfast
+    && install -d -o 10001 -g 10001 -m 700 /var/lib/holdfast /var/backups/holdfast \
+    && install -d /etc/holdfast/keys
 
 LABEL org.opencontainers.image.title="Holdfast" org.opencontainers.image.licenses="Apache-2.0"
 ENV HOME=/var/lib/holdfast HOLDFAST_DATA_DIR=/var/lib/holdfast HOLDFAST_LISTEN=0.0.0.0

@@ -31,6 +31,8 @@ bootstrap:
   until: ""
   # A backup or an S3 prefix to restore when every volume is empty.
   restoreFrom: ""
+  # The ID of a lost cluster. Empty pods then start without the newest backup that it left.
+  replaces: ""
 
 # After a majority of the volumes is lost: stops all pods and runs a Job on one pod's volume.
 recovery:

@@ -196,5 +196,5 @@ export class NodeProcess {
 
 function nodeEnvironment(): NodeJS.ProcessEnv {
   const known = passedOn.map((name) => [name, process.env[name]] as const);
-  return { ...Object.fromEntries(known), ...nodeVariables };
+  return { ...Object.fromEntries(known), ...nodeVariables, HOLDFAST_DEV: "1" };
 }

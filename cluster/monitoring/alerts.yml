@@ -201,7 +201,7 @@ groups:
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "Scheduled backups fail."
+          summary: "Scheduled backups fail, or a member has none scheduled."
           runbook: "`holdfast status` has the cause. Check the destination's space and credentials."
       - alert: HoldfastOnHold
         expr: holdfast_health_findings{check="hold"} > 0
@@ -224,6 +224,20 @@ groups:
         annotations:
           summary: "{{ $labels.member }} would stay sealed after a restart."
           runbook: "Give the node the current unseal key, or repair its key program, as `holdfast doctor` says."
+      - alert: HoldfastKeyBesideData
+        expr: holdfast_health_findings{check="key-storage"} > 0
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          summary: "A copy of the data directory of {{ $labels.member }} would reveal secrets."
+          runbook: "Run `holdfast cluster move-keys` on its machine, as `holdfast doctor` says."
+      - alert: HoldfastJobFailing
+        expr: holdfast_health_findings{check="jobs"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A background job of {{ $labels.member }} fails or hangs."
+          runbook: "`holdfast doctor` names the job, and the node's log shows where it failed."
       - alert: HoldfastAuditUnwritable
         expr: holdfast_health_findings{check="audit"} > 0
         for: 1m

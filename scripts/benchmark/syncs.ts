@@ -13,6 +13,8 @@ import { median } from "./ratios.ts";
 const goals = { delayMs: 2_000, idleShare: 0.02, idleMiB: 20 };
 const variables = 100;
 const maxTrials = 15;
+/** Creating a sync takes up to ten requests, and Vercel allows 500 reads in a minute. */
+const creationMs = 1_400;
 /** The node rests this long before its idle cost is measured, and as long again meanwhile. */
 const rest = { perSyncMs: 1_000, mostMs: 60_000 };
 
@@ -53,8 +55,7 @@ async function measureChanges(bench: Bench, trials: number): Promise<boolean> {
     await awaitCurrent(bench, "large/");
     const sent = served.requests.slice(first);
     delays.push((sent[0] ?? assert.fail("No request has arrived.")).at - startMs);
-    // The ledger is the only plain variable.
-    counts.push(sent.filter(({ body }) => body !== "" && !body.includes('"plain"')).length);
+    counts.push(sent.filter(({ body }) => body !== "").length);
     // Changes within one second share a pass, and these are meant to be separate.
     await sleep(1_000);
   }
@@ -83,7 +84,7 @@ async function measureIdle(bench: Bench, count: number): Promise<boolean> {
     return { share: (readMs() - startMs) / restMs, mib: ownMemory(pid) };
   };
   const before = await observe();
-  for (const name of listApps(count)) await addSync(bench, name);
+  for (const name of listApps(count)) await Promise.all([addSync(bench, name), sleep(creationMs)]);
   const after = await observe();
 
   const share = after.share - before.share;

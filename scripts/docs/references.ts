@@ -19,6 +19,7 @@ import { wireStatus } from "../../src/core/api/wire-status.ts";
 import { callNames, operations, policyActions } from "../../src/contract/operations.ts";
 import { defaultRequestRates } from "../../src/core/services/rate-limits.ts";
 import { storedState, type StateRow } from "../../src/contract/stored-state.ts";
+import { hazard, hazardTable, type HazardCode } from "../../src/contract/hazards.ts";
 import { code, table } from "./pages.ts";
 import { jobMetrics } from "../../src/node/job-metrics.ts";
 import { rotationMetrics } from "../../src/features/rotation/operations/rotation-counts.ts";
@@ -141,4 +142,14 @@ function keyList(keys: readonly string[]): string {
 
 function list(names: readonly string[]): string {
   return names.map(code).join(", ");
+}
+
+export function hazardReference(): string {
+  const rows = Object.entries(hazardTable).map(([name, { example }]) => {
+    const { message, remedy } = hazard(name as HazardCode, example);
+    return [code(name), message, remedy].map((cell) =>
+      cell.replaceAll(/"(holdfast .*?)"/g, "`$1`"),
+    );
+  });
+  return table(["Code", "Example", "The safe way"], rows);
 }

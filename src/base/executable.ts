@@ -1,6 +1,7 @@
 // What differs when Holdfast runs from its single executable file instead of the npm package.
 import { getRawAsset, isSea } from "node:sea";
 import { assert } from "./assert.ts";
+import { once } from "./once.ts";
 
 /** The files of the package that the executable contains. */
 export interface PackedFiles {
@@ -17,7 +18,7 @@ interface Index {
   readonly places: Readonly<Record<string, readonly [number, number]>>;
 }
 
-export function packedFiles(): PackedFiles {
+export const packedFiles = once((): PackedFiles => {
   const { id, places } = JSON.parse(Buffer.from(getRawAsset("index")).toString()) as Index;
   const contents = getRawAsset("contents");
   const read = (path: string): Buffer => {
@@ -26,7 +27,7 @@ export function packedFiles(): PackedFiles {
     return Buffer.from(contents, ...place);
   };
   return { id, paths: Object.keys(places), read };
-}
+});
 
 /**
  * Add these options to each `spawn` of `process.execPath` and to each `fork`. They make the
@@ -38,7 +39,12 @@ export function packedFiles(): PackedFiles {
  * the arguments `--conditions=holdfast --no-memory-reducer main.js` run main.js with both options.
  * The first one has no effect, and scripts/executable-main.cjs recognizes it. The build fails on a
  * Node.js that parses differently.
+ *
+ * On Linux, `fork` then starts the running version, even if its file has been replaced or deleted.
  */
-export const asNodeJs: { readonly argv0?: string } = isSea()
-  ? { argv0: "--conditions=holdfast" }
+export const asNodeJs: { readonly argv0?: string; readonly execPath?: string } = isSea()
+  ? {
+      argv0: "--conditions=holdfast",
+      execPath: process.platform === "linux" ? "/proc/self/exe" : process.execPath,
+    }
   : {};

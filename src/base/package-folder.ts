@@ -1,10 +1,14 @@
 // Locates the installed package, so that the files that ship with the code (proto/, package.json)
 // are found from the sources, from a bundle, and from the executable.
-import { existsSync, readFileSync } from "node:fs";
+//
+// A node that runs from the executable needs the unpacked folder only while it starts, because
+// anyone may clean a cache or /tmp. What it needs later, it must read with `readPackageFile`.
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isSea } from "node:sea";
 import { assert } from "./assert.ts";
 import { packedFiles } from "./executable.ts";
+import { once } from "./once.ts";
 import { unpack, unpackParents } from "./unpack.ts";
 
 /** The path of the single executable file, in every process that runs from it. */
@@ -12,17 +16,13 @@ export function runningExecutable(): string | undefined {
   return isSea() ? process.execPath : undefined;
 }
 
-/** Whether this code was loaded from within the executable, and not from an unpacked folder. */
-function isPacked(): boolean {
-  return import.meta.dirname.startsWith(`${process.execPath}/`);
-}
-
 /**
  * The nearest folder above this file that has a package.json. In the executable's command, the
  * first call unpacks the package, so a client command must not call it. Throws `UnpackError`.
  */
-export function packageFolder(): string {
-  if (isPacked()) return (unpacked ??= unpackAndKeep());
+export const packageFolder = once((): string => {
+  const isPacked = import.meta.dirname.startsWith(`${process.execPath}/`);
+  if (isPacked) return unpack(packedFiles(), unpackParents(process.env));
   let folder = import.meta.dirname;
   while (!existsSync(join(folder, "package.json"))) {
     const parent = dirname(folder);
@@ -30,47 +30,40 @@ export function packageFolder(): string {
     folder = parent;
   }
   return folder;
+});
+
+/** `path` is relative to the package's folder. The result must not be changed. */
+export function readPackageFile(path: string): Buffer {
+  return isSea() ? packedFiles().read(path) : readFileSync(join(packageFolder(), path));
 }
 
-let unpacked: string | undefined;
-
-/**
- * A node runs for months, and loads a driver or the console only when it needs them. So its parent
- * unpacks again every hour, which marks the folder as used and undoes a clean-up of /tmp.
- */
-function unpackAndKeep(): string {
-  const files = packedFiles();
-  const folder = unpack(files, unpackParents(process.env));
-  // oxlint-disable-next-line holdfast/no-own-loop -- this process is not a node, and has no jobs
-  setInterval(() => {
-    try {
-      unpack(files, [dirname(dirname(folder))]);
-    } catch {
-      // A full disk must not stop the node, whose files are most likely still there.
-    }
-  }, 3_600_000).unref();
-  return folder;
+/** Returns the paths of what a folder of the package contains, relative to that folder. */
+export function listPackageFiles(folder: string): readonly string[] {
+  if (!isSea()) {
+    return readdirSync(join(packageFolder(), folder), { recursive: true, encoding: "utf8" });
+  }
+  const paths = packedFiles().paths.filter((path) => path.startsWith(`${folder}/`));
+  return paths.map((path) => path.slice(folder.length + 1));
 }
-
-let version: string | undefined;
 
 /** Read once, so that it stays that of the running code when the package is replaced. */
-export function packageVersion(): string {
-  version ??= (JSON.parse(readManifest().toString()) as { version: string }).version;
-  return version;
-}
-
-function readManifest(): Buffer {
-  if (isPacked()) return packedFiles().read("package.json");
-  return readFileSync(join(packageFolder(), "package.json"));
-}
+export const packageVersion = once(
+  (): string =>
+    (JSON.parse(readPackageFile("package.json").toString()) as { version: string }).version,
+);
 
 /**
- * The file of a program that runs as a process or a worker, by its path in src/ without an
- * extension. Pass a literal: the build finds these calls and bundles what they name.
+ * The file of a program that runs as a process, by its path in src/ without an extension. Pass a
+ * literal: the build finds these calls and bundles what they name.
  */
 export function compiledProgram(place: string): string {
-  // The executable runs the programs of the command line without unpacking them.
-  const folder = isPacked() && place.startsWith("cli/") ? process.execPath : packageFolder();
-  return join(folder, "dist/bundled", `${place}.js`);
+  // Only the programs in node/ load native libraries. The executable runs the others from within
+  // itself, and scripts/executable-main.cjs recognizes them by this prefix, which no file can have.
+  if (isSea() && !place.startsWith("node/")) return `/dev/null/${place}`;
+  return join(packageFolder(), "dist/bundled", `${place}.js`);
+}
+
+/** The code of a node's worker thread, which may import only Node.js's modules. Pass a literal. */
+export function compiledWorker(place: string): string {
+  return readPackageFile(`dist/bundled/chunks/node/${place.replaceAll("/", ".")}.cjs`).toString();
 }

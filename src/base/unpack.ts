@@ -22,7 +22,7 @@ import {
 import { dirname, isAbsolute, join } from "node:path";
 import type { PackedFiles } from "./executable.ts";
 
-/** A build's folder is deleted when no process has used it for this long. */
+/** A build's folder is deleted when no process has started from it for this long. */
 const unusedMs = 7 * 24 * 3_600_000;
 
 class UnpackError extends Error {

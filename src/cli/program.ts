@@ -10,6 +10,7 @@ import { exitCodes, reportUsage, UsageError } from "./core/errors.ts";
 import { formatOf, formats } from "./core/output.ts";
 import { folderFinders } from "./core/job-access.ts";
 import { hasProfileFlag } from "./core/profiles.ts";
+import { requirePeriod } from "./core/time.ts";
 import { reportError } from "./report-error.ts";
 
 type Loader = () => Promise<{ readonly commands: readonly CliCommand[] }>;
@@ -177,12 +178,17 @@ export async function runProgram(typed: readonly string[], environment?: string)
   };
   program.hook("preAction", async (_program, command) => {
     onCommand(command);
-    if (program.getOptionValue("yes") && declaresYes(command)) command.setOptionValue("yes", true);
+    for (const name of commonFlags.values()) {
+      if (program.getOptionValue(name) && declares(command, name)) {
+        command.setOptionValue(name, true);
+      }
+    }
     if (environment !== undefined) command.setOptionValue("environment", environment);
     folderFinders.set(command, async () =>
       (await import("./run/workload-folder.ts")).findWorkloadFolder(command),
     );
     requireUntracedChildren(command);
+    requirePeriod(command.opts());
     // The variable may name a node of another region than the profile's.
     if (hasProfileFlag(command) && command.getOptionValueSource("socket") === "env") {
       command.setOptionValue("socket", undefined);
@@ -254,8 +260,9 @@ function normalized(program: Command, args: readonly string[]): string[] {
     if (isOperand && command.name() === "run" && command.parent === program) {
       return [...words, ...withProgramSeparated(flag, args.slice(at))];
     }
+    const common = commonFlags.get(word);
     if (isValue) words.splice(-1, 1, ...withValue(flag, word));
-    else if (isUndeclaredYes(command, word)) program.setOptionValue("yes", true);
+    else if (common && !declares(command, common)) program.setOptionValue(common, true);
     else if (isOperand && (word.startsWith("-") || operands.length > 0)) operands.push(word);
     else words.push(withEnvironment(command, word, args[at + 1]));
     if (isOperand) command = subcommand(command, word) ?? command;
@@ -269,16 +276,18 @@ function withProgramSeparated(previous: string | undefined, rest: string[]): str
   return isOurs ? rest : ["--", ...rest];
 }
 
-function isUndeclaredYes(command: Command, word: string): boolean {
-  return (word === "--yes" || word === "-y") && !declaresYes(command);
-}
-
 /**
- * Every command accepts --yes. If a command does not declare it, only the program records it, for
- * `mayPrompt`. The command's own options, which may become a request, stay as they are.
+ * Every command accepts these. If a command does not declare one, only the program records it. The
+ * command's own options, which may become a request, stay as they are.
  */
-function declaresYes({ options }: Command): boolean {
-  return options.some(({ long }) => long === "--yes");
+const commonFlags = new Map([
+  ["--yes", "yes"],
+  ["-y", "yes"],
+  ["--force", "force"],
+]);
+
+function declares({ options }: Command, name: string): boolean {
+  return options.some(({ long }) => long === `--${name}`);
 }
 
 /**
@@ -325,7 +334,7 @@ export async function buildProgram(isNeeded: (name: string) => boolean): Promise
     .option("--endpoint <host:port>", "the nodes to connect to; overrides HOLDFAST_ENDPOINT")
     .option("--token-file <file>", "read the token from a file; overrides HOLDFAST_TOKEN")
     .option("--ca-file <file>", "the CA certificates; overrides HOLDFAST_CA_FILE")
-    .option("--override-protection", "write even if that stops a protected environment")
+    .option("--override-protection", "go on in spite of hazards to a protected environment")
     .addOption(new Option("--help-all").hideHelp())
     .on("option:help-all", () => {
       program.configureHelp(helpStyle).addHelpText("after", footer).help();

@@ -97,7 +97,7 @@ export class OwnScopes {
 
 /** Returns the variable that has the references, if only one has, so that no other is read. */
 function findVariable(home: string, secret: Stored, key: string | undefined): string | undefined {
-  const [origin, ...others] = originsIn(home, secret)
+  const [origin, ...others] = originsIn(home, { mark: undefined, ...secret })
     .filter((each) => key === undefined || (each.key ?? key) === key)
     .filter(({ value }) => mayRefer(String(value)));
   return others.length === 0 ? origin?.name.slice(0, 1_024) : undefined;

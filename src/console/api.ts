@@ -21,13 +21,6 @@ export interface CallOptions {
   readonly background?: boolean | undefined;
 }
 
-/** Says why a protected environment rejects a write. */
-interface ProtectionDetails {
-  /** This is absent if the user may see none of the stopped environments. */
-  readonly environment?: string;
-  readonly problems: readonly string[];
-}
-
 interface ErrorFields {
   readonly code: string;
   readonly message: string;
@@ -35,7 +28,7 @@ interface ErrorFields {
   readonly requestId?: string | undefined;
   readonly decisionId?: string | undefined;
   readonly denial?: Denial | undefined;
-  readonly protection?: ProtectionDetails | undefined;
+  readonly environment?: string | undefined;
 }
 
 export class ApiError extends Error {
@@ -48,17 +41,17 @@ export class ApiError extends Error {
   /** Of a denial: the ID that ExplainDecision takes. */
   readonly decisionId: string | undefined;
   readonly denial: Denial | undefined;
-  /** This is present if the code is `environment_protected`. */
-  readonly protection: ProtectionDetails | undefined;
+  /** For `environment_protected`: the stopped environment, if it is one that the user may see. */
+  readonly environment: string | undefined;
 
-  constructor({ code, message, status, requestId, decisionId, denial, protection }: ErrorFields) {
+  constructor({ code, message, status, requestId, decisionId, denial, environment }: ErrorFields) {
     super(message);
     this.code = code;
     this.status = status;
     this.requestId = requestId;
     this.decisionId = decisionId;
     this.denial = denial;
-    this.protection = protection;
+    this.environment = environment;
   }
 }
 

@@ -100,7 +100,7 @@ export const actionsAddedBy: Readonly<Record<GrantLevel, LevelActions>> = {
         "DeleteWebhook",
       ),
       "holdfast:SearchFolderAudit",
-      "holdfast:PlanRetirement",
+      ...of("holdfast", "PlanRetirement", "FinishRetirement"),
       ...of("holdfast", "CreateSync", "ListSyncs", "UpdateSync", "RunSync"),
       ...of("holdfast", "PauseSync", "ResumeSync", "DeleteSync"),
     ],

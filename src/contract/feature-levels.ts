@@ -21,4 +21,16 @@ export const since = {
   derivedHistory: 14,
   /** The regions that held a purged secret, and deletions that a region repeats. */
   followUps: 15,
+  /** The record of a retirement, which closes its deleted secrets to a later owner. */
+  retiredFolders: 20,
+  /** A leased login for each credential, which ends with it. */
+  loginCredentials: 20,
+  /** Shares that end with their source, and the record of what ended with an environment. */
+  endedAccess: 20,
+  /** Webhooks that replicate with the identities. */
+  sharedWebhooks: 20,
+  /** A sync's ledger in the comments at Vercel, and the exposures that an owner has accepted. */
+  syncRecords: 20,
+  /** History entries which say that a whole value stopped being a setting. */
+  markHistory: 20,
 } as const;

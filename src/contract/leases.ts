@@ -41,3 +41,6 @@ export function parseLeaseVersion(versionId = ""): LeaseVersion | undefined {
   if (hash === undefined) return undefined;
   return { hash, counter: Number(counter), expiresAt: Number(seconds) * 1_000 };
 }
+
+/** A leased login lives for at most the longest period plus the longest grace. */
+export const maxLoginLifeMs = 14 * 86_400_000;

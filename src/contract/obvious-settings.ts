@@ -1,12 +1,16 @@
 // Which variables are obviously settings. A wrong "yes" would leave a credential out of masking,
-// scans and offboarding, so both the name and the value must look harmless.
+// scans and offboarding. So only numbers, switches, well-known words and addresses are settings,
+// and other words are not, because they may be a passphrase.
 
 const credentialName =
   /SECRET|PASS|TOKEN|KEY|CRED|PRIVATE|SALT|PEPPER|SIGN(?:ING|ATURE)|CERT|HOOK|DSN|LICEN[CS]E|HASH|(?:^|_)(?:PWD?|PIN)\d*(?:_|$)|(?:^|_)(?:PSK|CV[CV]|OTP|AUTH|CODE|SEED|JWT|PAT|SK|COOKIE|SESSION)(?:_?\d*)$/i;
 
-/** Under such a name, any plain words are a setting. */
-const settingName =
-  /(?:^|_)(?:ENV|ENVIRONMENT|LEVEL|MODE|HOSTS?|HOSTNAME|DOMAINS?|REGION|ZONE|TZ|TIMEZONE|LOCALE|LANG|LANGUAGE|DRIVER|PROVIDER|FORMAT|BUCKET|QUEUE|DIR|NAME|TITLE|FROM|EMAIL|ADDRESS|MODEL|VERSION|DB|DATABASE|CONNECTION|ROOT|PATH|STORE|CHANNEL|MAILER|DISK|SCHEME|PROTOCOL|PREFIX|MODULE)$/i;
+/** Under such a name, even a small number may be the credential. */
+const codeName =
+  /PASS(?:WORD|WD|PHRASE|CODE)|(?<!BY)PASS\d*(?:_|$)|(?:^|_)(?:PWD?|PIN|PINCODE|CODE|OTP|CV[CV])\d*(?:_|$)/i;
+
+/** Under such a name, plain words are the addresses of hosts or mailboxes. */
+const addressName = /(?:^|_)(?:HOSTS?|HOSTNAME|DOMAINS?|FROM|EMAIL|ADDRESS)$/i;
 
 /** Such a name describes a credential or a connection, as `tokenUrl` and `KeyName` do. */
 const describingName =
@@ -18,8 +22,26 @@ const constant =
 const pathStart = /^(?:file:|classpath:|(?:~|\.{0,2})\/|[A-Z]:\\)/;
 const fileEnding = /\.(?:pem|crt|cer|key|jks|p12|pfx|json)$/;
 
-const commonValue =
-  /^(?:true|false|yes|no|on|off|enabled|disabled|dev|development|prod|production|staging|test|local|trace|debug|info|warn(?:ing)?|error|localhost|\d{1,3}(?:\.\d{1,3}){3}|\d{1,5}(?:\.\d{1,3})?|\d{1,6}(?:ms|[smhd]|[kmg]i?b)|#[\da-f]{6})$/i;
+export const switchOrSmallNumber = /^(?:true|false|yes|no|on|off|enabled|disabled|\d{1,5})$/i;
+
+/** A decimal, a version, an IP address, a duration, a size or a colour. */
+const numeric = /^(?:v?\d{1,5}(?:\.\d{1,3}){1,3}|\d{1,6}(?:ms|[smhd]|[kmg]i?b)|#[\da-f]{6})$/i;
+
+const wellKnownWords: ReadonlySet<string> = new Set(
+  `dev development prod production stage staging preview sandbox test testing local localhost live
+  trace debug verbose info notice warn warning error critical fatal silent strict lax none default auto
+  http https tcp udp tls ssl smtp json text pretty console stdout stderr log stack file memory cookie
+  database sync postgres postgresql pgsql mysql mariadb sqlite mongodb redis memcached s3 sqs ses
+  utc utf-8 utf8`.split(/\s+/),
+);
+
+/** A cloud region such as `eu-west-1`, a time zone or a locale. */
+const wellKnownPlace =
+  /^(?:[a-z]{2,9}-(?:north|south|east|west|central){1,2}-?\d|(?:Africa|America|Asia|Australia|Europe|Pacific|Etc)\/[A-Za-z_]{3,16}|[a-z]{2}(?:[-_][A-Z]{2})?(?:\.UTF-8)?)$/;
+
+/** The path of a URL such as `https://ntfy.sh/alerts` is its credential, so few are public. */
+const publicPath =
+  /^(?:\/(?:api|v?\d{1,2}|graphql|health|auth|oauth2?|login|logout|callback))*\/?$/;
 
 /** Without a user or a query. */
 const url = /^[a-z][a-z\d+]*:\/\/(?<host>[\w.-]+)(?::\d+)?(?<path>\/[\w./-]*)?$/i;
@@ -29,12 +51,20 @@ const flags = /^\{(?:\s*"[A-Za-z_.-]{1,40}"\s*:\s*(?:true|false|\d{1,5})\s*[,}])
 
 /** What a reference inserts is judged by its own mark. */
 export function looksLikeSetting(name: string, text: string): boolean {
+  if (switchOrSmallNumber.test(text)) return !codeName.test(snakeCase(name));
   if (text.length > 1_024 || suggestsCredential(name)) return false;
   const value = text.replace(/\{\{holdfast:[\w./#-]+\}\}/g, "0");
-  if (commonValue.test(value) || flags.test(value)) return true;
-  if (url.test(value)) return isPlainUrl(value);
-  const isLogin = /\/.*@/.test(value);
-  return value !== "" && !isLogin && settingName.test(name) && isPlainWords(value);
+  const forms = [switchOrSmallNumber, numeric, flags, wellKnownPlace];
+  if (forms.some((form) => form.test(value))) return true;
+  if (wellKnownWords.has(value.toLowerCase())) return true;
+  if (url.test(value)) return isPlainUrl(value) && !hasPrivatePath(value);
+  return value !== "" && !value.includes("/") && addressName.test(name) && isPlainWords(value);
+}
+
+/** In the URL of a database, the path only names that database. */
+function hasPrivatePath(text: string): boolean {
+  const { host, path = "" } = url.exec(text)?.groups ?? {};
+  return /^(?:http|ws)/i.test(text) && host !== "localhost" && !publicPath.test(path);
 }
 
 export function suggestsCredential(name: string): boolean {

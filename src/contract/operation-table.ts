@@ -436,6 +436,7 @@ export const publicRows: {
     audit: ["folder"],
     isRelayed: true,
   },
+  FinishRetirement: { kind: "write", on: "arn", audit: ["folder"] },
   ListEnvironments: {
     kind: "read",
     isPage: true,
@@ -692,7 +693,7 @@ export const publicRows: {
     on: "arn",
     audit: ["holder", "level", "prefix", "durationSeconds", "dryRun"],
   },
-  DeleteGrant: { kind: "write", on: "arn", audit: ["holder", "prefix"] },
+  DeleteGrant: { kind: "write", on: "arn", audit: ["holder", "prefix", "withInnerGrants"] },
   ListGrants: { kind: "read", on: "arn", audit: ["holder", "prefix"] },
   PutApprovalRule: {
     kind: "write",

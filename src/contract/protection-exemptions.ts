@@ -147,6 +147,7 @@ const exemptions: readonly Exemption[] = [
       "RotateCa",
       "ResumeCluster",
       "DismissFollowUp",
+      "FinishRetirement",
       "NoteKeyUse",
       "NotePeople",
       "NoteCertificates",

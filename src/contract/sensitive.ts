@@ -32,6 +32,19 @@ export function markIn(tags: Tags | undefined): string | undefined {
   return tags?.find(({ key }) => key === plainTag)?.value;
 }
 
+interface MarkChange {
+  readonly tags?: { readonly key: string; readonly value: string }[];
+  readonly removeTagKeys?: string[];
+}
+
+/** Returns the fields of a batch's change that replace the mark `present` by `wanted`. */
+export function toMarkChange(present: string | undefined, wanted: string | undefined): MarkChange {
+  if (present === wanted) return {};
+  return wanted === undefined
+    ? { removeTagKeys: [plainTag] }
+    : { tags: [{ key: plainTag, value: wanted }] };
+}
+
 export function sensitivityOf(mark = ""): Sensitivity {
   const marked = new Set(mark.split(" ").filter(Boolean));
   return (field, value = "") => {

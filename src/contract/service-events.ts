@@ -65,6 +65,8 @@ export const eventSources = {
   // The database user of a lease was created, or dropped.
   CreateLease: holdfast,
   DropLease: holdfast,
+  // A service token or a sync ended, because its environment was deleted.
+  EndServiceToken: holdfast,
   // A scheduled backup was stored and verified, or removed by retention.
   StoreBackup: holdfast,
   RemoveBackup: holdfast,

@@ -167,12 +167,15 @@ export const storedState = {
     restore: "As in the backup, with what the restore adds",
   },
   webhooks: {
-    title: "Webhooks, their cursors and unsent events",
+    title: "Webhooks, with their URLs and signing keys",
+    ...withIdentities,
+    failover: "The survivor sends its own events to them. A deleted webhook stays deleted",
+  },
+  webhookStates: {
+    title: "Cursors and unsent events of webhooks, and the webhooks that only a standby has",
     ...regional,
-    isNeededInEachRegion: true,
-    failover: "The survivor's own webhooks take over",
+    failover: "The gap is announced. The survivor shares its own webhooks",
     restore: "As in the backup; the gap is announced",
-    emptyRegion: "Lost: create them again",
   },
   settings: {
     title: "Settings: host names, limits, allow-lists, single sign-on",

@@ -15,6 +15,7 @@ import { openNodeAudit } from "./node-audit.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { RunningFeatures } from "../core/feature/running-features.ts";
 import { addNodeMetrics } from "./metrics.ts";
+import { handleJobErrors } from "./job-errors.ts";
 import { jobMetrics } from "./job-metrics.ts";
 import { openListeners } from "./listeners.ts";
 import type { OpenedNode } from "./node-status.ts";
@@ -53,9 +54,8 @@ export async function startNode(
   const { log } = host;
   await requireStartable(configuration, { now: host.clock.now(), env: host.env });
   const administrator = followedAdministrator(configuration, log);
-  const certificates = nodeCertificates(configuration, host);
-  const metrics = new NodeMetrics();
-  const context: NodeContext = { ...host, configuration, certificates, metrics, jobs: [] };
+  const context = createContext(configuration, host);
+  const { certificates, metrics } = context;
   const progress = new Progress();
   await makeRoomToStart(context);
   const { raft, attach } = await startRaft(context, progress.notify);
@@ -119,6 +119,17 @@ export async function startNode(
   };
 }
 
+function createContext(configuration: Configuration, host: NodeHost): NodeContext {
+  return {
+    ...host,
+    configuration,
+    certificates: nodeCertificates(configuration, host),
+    metrics: new NodeMetrics(),
+    ...handleJobErrors(host),
+    jobs: [],
+  };
+}
+
 /** Entries were applied, or the leadership or the seal may have changed. */
 class Progress {
   readonly #followers: (() => void)[] = [];
@@ -159,14 +170,24 @@ function assemble(opened: NodeContext & OpenedNode, extensions: Extensions): Ass
 }
 
 function poller(
-  { raft, keys, audit, jobs, onFatal }: AssembledNode,
+  { raft, keys, audit, jobs, onJobError }: AssembledNode,
   features: RunningFeatures,
 ): () => void {
   const polls = features.all("poll");
+  // Raft calls the poller as it applies entries, and would stop the node for any error.
+  const attempt = (poll: () => void): void => {
+    try {
+      poll();
+    } catch (error) {
+      onJobError(error, "poll");
+    }
+  };
   return () => {
-    keys.poll().catch(onFatal);
-    for (const job of jobs) job.poll();
-    for (const poll of polls) poll();
+    keys.poll().catch((error: unknown) => {
+      onJobError(error, "unsealing");
+    });
+    for (const job of jobs) attempt(job.poll.bind(job));
+    for (const poll of polls) attempt(poll);
     audit.poll(raft, keys);
   };
 }

@@ -54,23 +54,15 @@ export async function makeRoomToStart(deps: Deps): Promise<void> {
 
 /** Call it while the features start, so that every destination is known before the first round. */
 export function startRetentionJob(
-  deps: JobDeps & Pick<Deps, "log">,
+  deps: JobDeps,
   { trail, retention }: { readonly trail: AuditTrail; readonly retention: TrailRetention },
 ): BackgroundJob {
-  let hasFailed = false;
-  const round = async (): Promise<number> => {
-    try {
-      await retention.apply(trail);
-      hasFailed = false;
-    } catch (error) {
-      if (!isSystemError(error)) throw error;
-      if (!hasFailed) deps.log.error("Cannot delete old audit files", { error });
-      hasFailed = true;
-      job.setOutcome({ error: "retention_failed" });
-    }
-    return intervalMs;
-  };
-  const job = new BackgroundJob(deps, { name: "audit-retention", round, firstMs: 0 });
+  const job = new BackgroundJob(deps, {
+    name: "audit-retention",
+    round: () => retention.apply(trail).then(() => intervalMs),
+    firstMs: 0,
+    retryMs: intervalMs,
+  });
   trail.onNewFile(() => {
     job.wake(0);
   });

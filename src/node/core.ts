@@ -20,6 +20,7 @@ import { findExpiringSecrets } from "../core/services/secrets/expiring-secrets.t
 
 const feature = defineFeature({
   name: "core",
+  dependents: {},
   requirements: coreRequirements,
   start(node: AssembledNode) {
     const {

@@ -11,12 +11,14 @@ import type { RaftGroup } from "../core/consensus/raft-group.ts";
 import type { KeyringService } from "../core/services/unsealing/keyring-service.ts";
 import { readConfiguration } from "./config/config.ts";
 import type { NodeContext } from "./node-context.ts";
+import { PassphraseCheck } from "./passphrase-check.ts";
 import { sourcesOf } from "./unseal-sources.ts";
-import { checkStart, isPipe, type StartProblem } from "./start-check.ts";
+import { isPipe } from "./config/named-files.ts";
+import { checkStart, type StartProblem } from "./start-check.ts";
 
 export interface NextStartDeps extends Pick<
   NodeContext,
-  "configuration" | "certificates" | "clock" | "env" | "log"
+  "configuration" | "certificates" | "clock" | "env" | "log" | "passphraseFile"
 > {
   readonly group: Pick<RaftGroup, "view">;
   readonly keys: Pick<KeyringService, "tryUnsealing">;
@@ -24,10 +26,12 @@ export interface NextStartDeps extends Pick<
 
 export class NextStart {
   readonly #deps: NextStartDeps;
+  readonly #passphrase: PassphraseCheck | undefined;
   #logged: ReadonlySet<string> = new Set();
 
   constructor(deps: NextStartDeps) {
     this.#deps = deps;
+    if (deps.passphraseFile) this.#passphrase = new PassphraseCheck(deps.passphraseFile);
   }
 
   /** The files are read at every call. `freshness` decides only whether a key program runs. */
@@ -66,7 +70,12 @@ export class NextStart {
         configuration,
         view: group.view,
         certificates: certificates.chains(),
-        tryUnsealing: (next) => keys.tryUnsealing(sourcesOf(next), freshness),
+        tryUnsealing: async (next) => {
+          const sources = sourcesOf(next);
+          if (sources.length > 0) return keys.tryUnsealing(sources, freshness);
+          const record = group.view.keyring();
+          return record && this.#passphrase?.findProblem(record);
+        },
       },
     });
   }

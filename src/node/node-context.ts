@@ -8,6 +8,7 @@ import type { Configuration } from "./config/config.ts";
 import type { NodeCertificates } from "./certificates/live-certificates.ts";
 import { NodeMetrics } from "../core/observability/node-metrics.ts";
 import { BackgroundJob } from "../core/services/background-job.ts";
+import type { JobErrors } from "./job-errors.ts";
 import type { NodeParts } from "../core/feature/feature.ts";
 import { KeyringService } from "../core/services/unsealing/keyring-service.ts";
 import type { NextStart } from "./next-start.ts";
@@ -26,6 +27,8 @@ export interface NodeHost {
   readonly env?: NodeJS.ProcessEnv | undefined;
   /** The `--tls-ca` of `holdfast server`: the CA of a server certificate of the operator's own. */
   readonly serverCaFile?: string | undefined;
+  /** The file from which `holdfast server` unseals the node at each start. */
+  readonly passphraseFile?: string | undefined;
   /** Set by `holdfast server auto`. Returns undefined for a call that is not its own. */
   readonly serveDiscovery?:
     | ((services: ServiceDeps, received: LinkCallReceived) => ReturnType<PortRoute>)
@@ -33,7 +36,7 @@ export interface NodeHost {
 }
 
 /** What every component is given. */
-export interface NodeContext extends NodeHost {
+export interface NodeContext extends NodeHost, JobErrors {
   readonly configuration: Configuration;
   readonly certificates: NodeCertificates;
   readonly metrics: NodeMetrics;

@@ -4,6 +4,7 @@ import { coversName } from "../core/crypto/certificate-text.ts";
 import { RegionHealth } from "../core/health/region-health.ts";
 import { ownCertificate } from "./certificates/certificate-check.ts";
 import { consoleUrlOf } from "./console-settings.ts";
+import { checkKeyStorage } from "./key-storage.ts";
 import { statusOf, type OpenedNode } from "./node-status.ts";
 
 export function nodeHealth(node: OpenedNode): RegionHealth {
@@ -24,6 +25,7 @@ async function reportOf(node: OpenedNode, freshness: Freshness): Promise<NodeRep
     ...settingsOf(node),
     consoleUrl: node.configuration.console.enabled ? consoleUrlOf(node.configuration) : "",
     nextStart,
+    keyStorage: checkKeyStorage(node),
     certificates: node.certificates.chains(),
     serverCaProblem: node.certificates.serverCaProblem(),
     foreignAuditBytes: node.audit.files?.retention.foreignBytes,
@@ -31,6 +33,12 @@ async function reportOf(node: OpenedNode, freshness: Freshness): Promise<NodeRep
     isAuditWritable: node.audit.health()?.isWritable ?? true,
     auditFileLostAt: node.audit.health()?.lostFileAt,
     auditShipping: [],
+    // Work that is no job, such as the watches, counts as failing for two minutes after an error.
+    // A job reports its own state, which comes second so that it replaces that guess.
+    troubledJobs: Object.fromEntries([
+      ...node.listRecentFaults().map((name) => [name, "failing"] as const),
+      ...node.jobs.map(({ status, trouble }) => [status.name, trouble] as const),
+    ]),
     ...node.features.fields("report"),
   };
 }

@@ -13,6 +13,8 @@ import { holdOf } from "../core/services/cluster/resume-cluster.ts";
 import { digestBytes } from "../core/storage/codecs/state-digest.ts";
 import { earliestExpiry, type NodeCertificates } from "./certificates/live-certificates.ts";
 import type { Configuration } from "./config/config.ts";
+import { isDev } from "../contract/local/launch-order.ts";
+import type { NodeContext } from "./node-context.ts";
 import type { NextStart } from "./next-start.ts";
 import type { NodeAudit } from "./node-audit.ts";
 import type { NodeHealth } from "../core/transport/https/monitoring.ts";
@@ -21,7 +23,10 @@ import { KeyringService } from "../core/services/unsealing/keyring-service.ts";
 import { RunningFeatures } from "../core/feature/running-features.ts";
 
 /** A node whose data, audit log and keys are open. */
-export interface OpenedNode {
+export interface OpenedNode extends Pick<
+  NodeContext,
+  "env" | "passphraseFile" | "listRecentFaults"
+> {
   readonly configuration: Configuration;
   readonly certificates: NodeCertificates;
   readonly jobs: readonly BackgroundJob[];
@@ -96,6 +101,7 @@ export function statusOf(deps: OpenedNode): StatusResponse {
     certificateExpiresAt: epochMs(earliestExpiry(deps.certificates)),
     time,
     releaseFeatureLevel: ownFeatureLevel,
+    ...((deps.configuration.noBackups === true || isDev(deps.env ?? {})) && { noBackups: true }),
     jobs: deps.jobs.map(({ status }) => status),
     ...deps.features.fields("status"),
     ...(hold && { hold }),

@@ -6,6 +6,7 @@ import { systemEntropy } from "../base/entropy.ts";
 import { revokeGroupAccess } from "../base/private-file.ts";
 import { nodeSocketOf, type NodeOrder } from "../contract/local/node-order.ts";
 import type { RaftGroup } from "../core/consensus/raft-group.ts";
+import type { JobDeps } from "../core/services/background-job.ts";
 import { KeyringService } from "../core/services/unsealing/keyring-service.ts";
 import { OperatorService } from "../core/services/unsealing/operator-service.ts";
 import { NextStart, type NextStartDeps } from "./next-start.ts";
@@ -17,7 +18,7 @@ export interface KeyringServiceSetting extends Omit<NextStartDeps, "keys"> {
   readonly group: RaftGroup;
   readonly recoveryToken: RecoveryToken;
   readonly later: Later;
-  readonly onFatal: (error: unknown) => void;
+  readonly onJobError: JobDeps["onJobError"];
   /** Called after an operator command, which may have sealed or unsealed the node. */
   readonly onOrder: (order: NodeOrder["kind"], outcome: "done" | "refused") => void;
 }
@@ -32,7 +33,7 @@ export interface OpenedKeyringService {
 export async function openKeyringService(
   deps: KeyringServiceSetting,
 ): Promise<OpenedKeyringService> {
-  const { configuration, group, log, clock, later, onFatal, onOrder } = deps;
+  const { configuration, group, log, clock, later, onJobError, onOrder } = deps;
   const { clusterId, region, nodeId, dataDir, operatorSocket } = configuration;
   const shared = {
     group,
@@ -52,7 +53,7 @@ export async function openKeyringService(
         reason,
       });
     },
-    onFatal,
+    onJobError,
   });
   const nextStart = new NextStart({ ...deps, keys });
   const restartProblem = () => nextStart.firstProblem();

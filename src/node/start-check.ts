@@ -45,6 +45,8 @@ import {
   requireReadable,
   type Configuration,
 } from "./config/config.ts";
+import { isPipe } from "./config/named-files.ts";
+import { requireOwnExecutable } from "./own-executable.ts";
 import { requireFreePorts, requireKnownAuthorities } from "./preflight.ts";
 import { requireBeginning } from "./start-raft.ts";
 
@@ -151,6 +153,7 @@ class StartTrial {
       });
       if (!isReadable) this.#unreadable.add(named.path);
     }
+    if (this.#member !== undefined) this.#try("configuration", "restart", requireOwnExecutable);
     const { env = {} } = this.#setting;
     this.#try("configuration", "restart", () => {
       requireKnownAuthorities({ env }, tls);
@@ -316,16 +319,6 @@ class StartTrial {
 
   #addCertificateProblem(problem: Problem | undefined): void {
     if (problem) this.problems.push({ step: "certificates", check: "certificates", ...problem });
-  }
-}
-
-/** False also for a path that cannot be examined, because reading the file names the cause. */
-export function isPipe(path: string): boolean {
-  try {
-    const stats = statSync(path);
-    return !stats.isFile() && !stats.isDirectory();
-  } catch {
-    return false;
   }
 }
 

@@ -6,16 +6,15 @@ import {
   type UnsealKeySource,
 } from "../core/services/unsealing/unseal-key-sources.ts";
 import type { Configuration } from "./config/config.ts";
+import { locateKeyFile } from "./config/named-files.ts";
 
-export function sourcesOf({
-  unseal,
-  clusterId,
-  region,
-}: Configuration): readonly UnsealKeySource[] {
+export function sourcesOf(configuration: Configuration): readonly UnsealKeySource[] {
+  const { unseal, clusterId, region } = configuration;
   const home = { clusterId, region };
   return unseal.flatMap((source) => {
     if (source.kind === "by_hand") return [];
-    if (source.kind === "key_file") return [keyFileSource(source.file)];
-    return [commandSource(source, { home, entropy: systemEntropy })];
+    if (source.kind === "command") return commandSource(source, { home, entropy: systemEntropy });
+    const fetch = () => keyFileSource(locateKeyFile(configuration, source.file)).fetch(undefined);
+    return { ...keyFileSource(source.file), fetch };
   });
 }

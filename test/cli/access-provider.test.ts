@@ -32,7 +32,7 @@ describe("holdfast access provider", () => {
     ["list", "ListIdentityProviders", {}],
     ["delete ci", "DeleteIdentityProvider", { provider }],
     [
-      "bind ci role/deployer --claim repository=acme/shop --claim ref=refs/heads/main",
+      "bind ci role/deployer --claim repository=acme/shop --claim ref=refs/heads/main --force",
       "BindIdentity",
       {
         provider,
@@ -54,7 +54,7 @@ describe("holdfast access provider", () => {
       const run = await bench.holdfast(`access provider ${line}`);
 
       assert.equal(run.exitCode, 0, run.stderr);
-      const [given] = bench.requests;
+      const given = bench.requests.at(-1);
       assert.equal(given?.[0], operation);
       assert.deepEqual({ ...given[1] }, request);
     });

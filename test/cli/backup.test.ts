@@ -94,8 +94,8 @@ describe("holdfast backup create", () => {
     const kept = readFileSync(join(folder, "b"), "utf8");
     const forced = await create("--force");
 
-    assert.equal(refused.exitCode, 2);
-    assert.match(refused.stderr, /^Cannot write a backup to ".*b": it already exists; use --force/);
+    assert.equal(refused.exitCode, 1);
+    assert.match(refused.stderr, /".*b" exists, and would be replaced[^]*--force/);
     assert.equal(kept, "precious");
     assert.equal(forced.exitCode, 0);
     assert.equal(statSync(join(folder, "b")).size, 2 * piece.length);
@@ -107,8 +107,8 @@ describe("holdfast backup create", () => {
 
     const run = await create();
 
-    assert.equal(run.exitCode, 2);
-    assert.match(run.stderr, /another download is in progress or was interrupted/);
+    assert.equal(run.exitCode, 1);
+    assert.match(run.stderr, /b\.partial" exists/);
     assert.equal(readFileSync(join(folder, "b.partial"), "utf8"), "half");
   });
 

@@ -144,40 +144,8 @@ describe("the commands that change many secrets", () => {
     );
     assert.match((await holdfast(`restore --prefix r/ --at ${at}`)).printed, /Nothing to change/);
 
-    await holdfast("secret rollback r/value");
+    await holdfast("secret rollback r/value --force");
     assert.equal(await valueOf("r/value"), "s3cret new");
-  });
-
-  it("warn on a terminal before they restore a rotated password", async () => {
-    await create("rotated/db");
-    const at = await now();
-    await put("rotated/db");
-    // The value names no database, so the test of this rotation connects to nothing.
-    await client.rotateSecret({
-      secretId: "rotated/db",
-      rotationLambdaArn: "arn:aws:lambda:us-east-1:000000000000:function:postgres-single-user",
-      rotationRules: { automaticallyAfterDays: 30 },
-      rotateImmediately: false,
-    });
-    const warned = /rotated\/db is rotated[^]*Type yes to continue/;
-
-    const declined = await holdfast(`restore --prefix rotated/ --at ${at}`, {
-      onTerminal: true,
-      stdin: "no\n",
-    });
-    const skipped = await holdfast(`restore --prefix rotated/ --at ${at} --skip-rotated --yes`);
-    const copied = await holdfast("copy rotated/ unrotated/ --yes");
-
-    assert.match(declined.printed, warned);
-    assert.match(copied.printed, /A rotation is not copied, so the copy of rotated\/db/);
-    assert.match(skipped.printed, /keep rotated\/db it is rotated/);
-    assert.equal(await valueOf("rotated/db"), "s3cret new");
-    const agreed = await holdfast("secret rollback rotated/db", {
-      onTerminal: true,
-      stdin: "yes\n",
-    });
-    assert.match(agreed.printed, warned);
-    assert.equal(await valueOf("rotated/db"), "s3cret old");
   });
 
   it("roll back to the last value that differs, and fail if there is none", async () => {
@@ -193,26 +161,6 @@ describe("the commands that change many secrets", () => {
     assert.match(none.printed, /no earlier value is known that differs/);
     assert.doesNotMatch(back.printed, /Warning/);
     assert.equal(await valueOf("twice/db"), "s3cret old");
-  });
-
-  it("warn before they undo a rollback, and ask on a terminal", async () => {
-    await create("again/db");
-    await put("again/db");
-    const at = await now();
-    await holdfast("secret rollback again/db");
-    const warned = /again\/db was already rolled back/;
-
-    const declined = await holdfast("secret rollback again/db", {
-      onTerminal: true,
-      stdin: "no\n",
-    });
-    const planned = await holdfast(`restore --prefix again/ --at ${at} --dry-run`);
-
-    assert.match(declined.printed, warned);
-    assert.match(planned.printed, warned);
-    assert.equal(await valueOf("again/db"), "s3cret old");
-    assert.match((await holdfast("secret rollback again/db")).stderr, warned);
-    assert.equal(await valueOf("again/db"), "s3cret new");
   });
 
   it("reject a time that is ambiguous, impossible or in the future", async () => {

@@ -65,7 +65,8 @@ describe("the doctor's checks of a region", () => {
       { third: { version: "0.3.0" } },
       /^warning versions: .*0\.2\.0 on n1, n2; 0\.3\.0 on n3\.$/,
     ],
-    ["no schedule of backups", { status: { backup: {} } }, /^warning backups: No backups are/],
+    ["no schedule of backups", { status: { backup: {} } }, /^error backups: No backups are/],
+    ["a stated choice of no backups", { status: { backup: {}, noBackups: true } }, /^$/],
     ["no backup yet", { status: { backup: { intervalSeconds: 60 } } }, /^warning backups: .* yet/],
     [
       "an old backup",

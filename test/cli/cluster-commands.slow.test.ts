@@ -181,12 +181,19 @@ describe("holdfast cluster", () => {
     });
   }
 
-  it("warns of what force risks", async () => {
+  it("tells the server of --force", async () => {
     const { exitCode, stderr } = await holdfast("cluster remove n2 --force --yes");
 
     assert.equal(exitCode, 0);
-    assert.match(stderr, /^Warning: --force can leave too few voters .* are lost\.\n$/);
+    assert.equal(stderr, "");
     assert.deepEqual(requests, [["RemoveMember", { nodeId: "n2", force: true }]]);
+  });
+
+  it("refuses to leave too few voters, and names --force", async () => {
+    const { exitCode, stderr } = await holdfast("cluster remove last --yes");
+
+    assert.match(stderr, /^Nothing was changed. Only 2 voters.*\n.*cluster members.*add --force/);
+    assert.equal(exitCode, 1);
   });
 
   const refused: [line: string, exitCode: number, sentence: RegExp][] = [
@@ -194,11 +201,6 @@ describe("holdfast cluster", () => {
       "cluster remove gone --yes",
       1,
       /^The region has no member gone\. Run "holdfast cluster members" to see the members\. \(/,
-    ],
-    [
-      "cluster remove last --yes",
-      1,
-      /^Only 2 voters would be left.*"holdfast cluster members" to see which members are active, or use --force/,
     ],
     [
       "cluster promote",

@@ -36,6 +36,8 @@ export class CommandBench implements AsyncDisposable {
   ): Promise<CommandBench> {
     const requests: [string, object][] = [];
     const region = await serveRegion((operation, caller, request) => {
+      // A write is preceded by a dry run, which finds no hazard here.
+      if ((request as { withEffect?: boolean }).withEffect) return Promise.resolve({ effect: {} });
       if (operation !== "LintPolicy") requests.push([operation, request]);
       return answer(operation, request, caller);
     }, options);

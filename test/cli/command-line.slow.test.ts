@@ -87,7 +87,7 @@ describe("holdfast, the command", () => {
     ],
     ["secret delete db --window 9", "DeleteSecret", { secretId: "db", recoveryWindowInDays: 9 }],
     [
-      "secret delete db --force",
+      "secret delete db --permanently",
       "DeleteSecret",
       { secretId: "db", forceDeleteWithoutRecovery: true },
     ],
@@ -121,8 +121,8 @@ describe("holdfast, the command", () => {
 
       assert.equal(stderr, "");
       assert.equal(exitCode, 0);
-      // A forced deletion first checks that the secret exists.
-      assert.equal(bench.requests.length, line.includes("--force") ? 2 : 1);
+      // A permanent deletion first checks that the secret exists.
+      assert.equal(bench.requests.length, line.includes("--permanently") ? 2 : 1);
       const [seen, members] = bench.requests.at(-1) ?? assert.fail("nothing was asked");
       const given = Object.entries(members).filter(([name]) => name !== "clientRequestToken");
       assert.equal(seen, operation);
@@ -239,7 +239,7 @@ describe("holdfast, the command", () => {
     ["secret list --filter name", 2, /Expected a filter as key=value, such as name=prod\//],
     ["secret update db --tag team", 2, /Expected a tag as key=value, such as team=payments/],
     ["secret move-label db L", 2, /^No version was given: use --from, --to or both\. /],
-    ["secret delete db --force --window 7", 2, /^A forced deletion has no window/],
+    ["secret delete db --permanently --window 7", 2, /cannot be used with/],
     ["--output xml status", 2, /Allowed choices are table, json/],
     ["--endpoint nowhere status", 2, /^Cannot use the endpoint "nowhere": expected host:port/],
     ["--ca-file /no/such status", 2, /^Cannot read the file "\/no\/such"/],

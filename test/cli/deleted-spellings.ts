@@ -51,6 +51,7 @@ const commands: readonly Row[] = [
 ];
 
 const flags: readonly Row[] = [
+  ["restore --skip-rotated", "-e shop/dev/ --at 1h", "Leave it out"],
   ["secret update --value-file", "v.txt db", run("secret put")],
   ["secret update --value-stdin", "db", run("secret put")],
   ["secret update --binary", "db", run("secret put")],
@@ -65,6 +66,11 @@ const flags: readonly Row[] = [
   ["region invite --valid", "1h", "Use --for."],
   ["access assume-role --duration", "1h shop", "Use --for."],
   ["access provider update --remove-tag", "team github", "Use --untag."],
+  ...["--strict", "--fail-if-any"].flatMap((flag): Row[] => [
+    [`access offboard ${flag}`, "user/alice", "Leave it out"],
+    [`cluster exposed ${flag}`, "", "Leave it out"],
+  ]),
+  ["setup --protect", "shop", "Leave it out"],
   ["key list --marker", "TOKEN", "Use --next-token."],
   ["region orphans list --after", "TOKEN", "Use --next-token."],
   ...["verify", "restore", "list", "extract", "restore-secret"].flatMap((verb) =>

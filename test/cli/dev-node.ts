@@ -13,6 +13,7 @@ import { loadConfiguration } from "../../src/node/config/config.ts";
 import { nodeDirectory } from "../../src/node/config/node-directory.ts";
 import { bringUp } from "../../src/node/launch/bring-up.ts";
 import { prepareDirectory } from "../../src/node/launch/prepare.ts";
+import type { NodeHost } from "../../src/node/node-context.ts";
 import type { MovableClock } from "../support/movable-clock.ts";
 import { quietHost } from "../support/node-host.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
@@ -28,15 +29,20 @@ export interface DevNode extends AsyncDisposable {
   readonly services: RunningNode["services"];
   /** Runs a command that must succeed, as the administrator, and returns its output. */
   holdfast(line: string): Promise<string>;
+  /** Like `holdfast`, for a check that may have findings, but must be complete. */
+  checked(line: string): Promise<string>;
   /** Creates a user, and returns a client with its token, which is closed with the node. */
   user(name: string): Promise<HoldfastClient>;
 }
 
 interface Choices {
   readonly clock?: MovableClock;
+  readonly log?: NodeHost["log"];
   readonly region?: string;
   readonly host?: string;
   readonly settings?: object;
+  /** The first of its four ports. */
+  readonly port?: number;
   readonly features?: Parameters<typeof startNode>[2];
   /** Starts as `holdfast server restore` does. */
   readonly restore?: Pick<RestoreOrder, "file" | "unsealFile" | "newKeys">;
@@ -47,16 +53,18 @@ const limits = { requestsPerSecond: { batchChange: 1_000 } };
 
 export async function startDevNode({
   clock,
+  log = quietHost.log,
   region,
   host = "127.0.0.1",
+  port,
   settings,
   features,
   restore,
 }: Choices = {}): Promise<DevNode> {
   const folder = await temporaryFolder();
   const dataDir = join(folder.path, "node");
-  const advertise = { host, port: await fourFreePorts() };
-  const flags = { dataDir, region, advertise, isUnsealedManually: false };
+  const advertise = { host, port: port ?? (await fourFreePorts()) };
+  const flags = { dataDir, region, advertise, dev: true };
   const order = restore
     ? ({ kind: "restore", ...flags, ...restore } as const)
     : ({ kind: "dev", ...flags } as const);
@@ -70,6 +78,7 @@ export async function startDevNode({
     configuration,
     {
       ...quietHost,
+      log,
       ...(clock && { clock, later: clock.later }),
     },
     features,
@@ -88,6 +97,12 @@ export async function startDevNode({
     async holdfast(line) {
       const { exitCode, stdout, stderr } = await runHoldfast(line.split(" "), { environment });
       assert.equal(exitCode, 0, stdout + stderr);
+      return stdout;
+    },
+    async checked(line) {
+      const { stdout, stderr } = await runHoldfast(line.split(" "), { environment });
+      assert.notEqual(stdout, "", stderr);
+      assert.doesNotMatch(stdout + stderr, /incomplete/i);
       return stdout;
     },
     async user(name) {

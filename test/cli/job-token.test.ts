@@ -77,7 +77,7 @@ describe("a command in a CI job", () => {
 
     bench.tokens.faults.push(fail, (response) => response.destroy());
     assert.equal((await step(get)).stdout, "3000");
-    bench.tokens.faults.push(fail, fail, fail);
+    bench.tokens.faults.push(fail, fail, fail, fail, fail);
     assert.match((await step(get)).stderr, /Cannot get the job's token .*: status 503/);
   });
 

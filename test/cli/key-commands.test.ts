@@ -109,9 +109,10 @@ describe("holdfast key, with other regions and a full key", () => {
     assert.match(stderr, /^Warning: ap-south-1 does not respond.*key disable alias\/a\n$/);
   });
 
-  it("rotate says if applications got no new version", async () => {
-    const { stderr } = await bench.holdfast("key rotate alias/a --destroy-retired");
+  it("rotate fails if applications got no new version", async () => {
+    const { exitCode, stderr } = await bench.holdfast("key rotate alias/a --destroy-retired");
 
+    assert.equal(exitCode, 1);
     assert.match(stderr, /Only the material for secrets was rotated/);
   });
 });

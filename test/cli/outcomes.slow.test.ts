@@ -101,14 +101,8 @@ describe("what a command says", () => {
     assert.deepEqual([exitCode, stderr], [0, ""]);
   });
 
-  it("warns that a value with @ is not read from the file that it names", async () => {
-    const { stderr } = await run(`set CERT=@${import.meta.filename} -e shop/qa/`);
-
-    assert.match(stderr, /CERT begins with @, and is stored as that text/);
-  });
-
   it("says that a name is a folder, and deletes nothing", async () => {
-    const { exitCode, stderr } = await run("secret delete shop/dev --force");
+    const { exitCode, stderr } = await run("secret delete shop/dev --permanently");
 
     assert.equal(exitCode, 1);
     assert.match(stderr, /shop\/dev\/ is a folder: "holdfast secret list shop\/dev\/"/);
@@ -240,8 +234,11 @@ describe("what a command says", () => {
     await using other = await startDevNode({ region: "eu-west-1" });
     const token = (await node.holdfast("region invite")).trim();
 
-    const joined = await runHoldfast(["region", "join", token, "--follow"], other);
-    const followed = await runHoldfast(["region", "identities", "follow", "us-east-1"], other);
+    const joined = await runHoldfast(["region", "join", token, "--follow", "--yes"], other);
+    const followed = await runHoldfast(
+      ["region", "identities", "follow", "us-east-1", "--yes"],
+      other,
+    );
     const own = await run("region switchover --to us-east-1 --yes");
 
     assert.equal(joined.exitCode, 1);

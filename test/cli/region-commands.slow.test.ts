@@ -131,7 +131,9 @@ describe("holdfast region", () => {
     assert.match(mistyped.stderr, /Nothing was changed: type "eu-west-1" to confirm, or use --yes/);
     assert.equal(elsewhere.exitCode, 2);
     assert.match(elsewhere.stderr, /Cannot fail over to us-east-1: neither HOLDFAST/);
-    const done = requests.filter(([, request]) => !("dryRun" in request));
+    const done = requests.filter(
+      ([name, request]) => name === "FailOver" && !("dryRun" in request),
+    );
     assert.deepEqual(done, []);
   });
 
@@ -143,7 +145,7 @@ describe("holdfast region", () => {
     const { exitCode, stderr } = await run(words);
 
     assert.deepEqual([exitCode, moves()], [1, 0]);
-    assert.match(stderr, /disk: full[^]*Nothing was moved/);
+    assert.match(stderr, /disk: full[^]*Nothing was changed/);
     await run([...words, "--force"]);
     assert.ok(moves() > 0);
   });
@@ -166,11 +168,11 @@ describe("holdfast region", () => {
     assert.match(stdout, /region forget REGION.*region compare restored-1 --decide --force/);
   });
 
-  it("succeeds with a forced comparison, and still names the unchecked region", async () => {
+  it("completes a forced comparison, and still names the unchecked region", async () => {
     const { exitCode, stdout } = await run(["compare", "restored-1", "--force"]);
 
-    assert.equal(exitCode, 0);
-    assert.match(stdout, /ap-south-1 could not be checked/);
+    assert.equal(exitCode, 1);
+    assert.match(stdout, /ap-south-1 could not be checked[^]*^Verdict: 1 finding$/m);
   });
 
   it("gives back, joins and shows what it knows", async () => {
@@ -208,7 +210,7 @@ describe("holdfast region", () => {
     );
   });
 
-  it("shows a plan and prompts before following identities, on a terminal only", async () => {
+  it("shows a plan and prompts before following identities, also in a script", async () => {
     const follow = ["identities", "follow", "us-east-1"];
     const follows = (): number => requests.filter(([name]) => name === "FollowIdentities").length;
 
@@ -220,10 +222,7 @@ describe("holdfast region", () => {
 
     const confirmed = await run(follow, "yes\n", true);
     const scripted = await run(follow);
-    assert.deepEqual(
-      [confirmed.exitCode, scripted.exitCode, scripted.stderr, follows()],
-      [0, 0, "", 2],
-    );
+    assert.deepEqual([confirmed.exitCode, scripted.exitCode, follows()], [0, 2, 1]);
   });
 
   it("lists the proposals that a switchover cancels, before it is confirmed", async () => {

@@ -50,19 +50,21 @@ describe("holdfast region unprotect", () => {
     return runHoldfast(words, { environment, stdin });
   }
 
-  const warning =
-    "Warning: Without this rule, us-east-1 cannot serve these environments with all their " +
-    "variables: shop/prod/ (protected), shop/dev/, 3 more, 2 that you may not see.\n";
-
-  it("names the environments before it asks, and keeps the rule without consent", async () => {
-    const { exitCode, stderr } = await unprotect("shop/", [], "no\n");
-    assert.equal(exitCode, 2);
-    assert.ok(stderr.startsWith(`${warning}The replicas of this rule`), stderr);
+  it("keeps a rule that environments need, and names them", async () => {
+    const { exitCode, stderr } = await unprotect("shop/", ["--yes"]);
+    assert.equal(exitCode, 1);
+    assert.match(stderr, /of shop\/prod\/\.\n.*of shop\/dev\/\.\n.*further environments \(5\)/);
     assert.equal(isRemoved, false);
   });
 
+  it("removes that rule only with the flags for both kinds of environment", async () => {
+    assert.equal((await unprotect("shop/", ["--yes", "--force"])).exitCode, 1);
+    await unprotect("shop/", ["--yes", "--force", "--override-protection"]);
+    assert.equal(isRemoved, true);
+  });
+
   it("asks only for the region's name, which a script can supply", async () => {
-    assert.equal((await unprotect("shop/", [], "us-east-1\n")).exitCode, 0);
+    assert.equal((await unprotect("other/", [], "us-east-1\n")).exitCode, 0);
     assert.equal(isRemoved, true);
   });
 
@@ -72,7 +74,6 @@ describe("holdfast region unprotect", () => {
   });
 
   for (const [when, prefix, printed] of [
-    ["after the warning", "shop/", /^Warning: Without this rule/],
     ["silently if no environment is concerned", "other/", /^$/],
     ["silently if the plan is denied", "denied/", /^$/],
     ["even if the plan fails", "failing/", /^Warning: Could not check which environments/],

@@ -60,7 +60,7 @@ describe("the advice to link a region again", () => {
     }
     await must(europe, `region join ${await must(america, "region invite")}`);
     await must(america, "region identities share eu-west-1");
-    await must(europe, "region identities follow us-east-1");
+    await must(europe, "region identities follow us-east-1 --yes");
     await must(america, "region protect --to eu-west-1 --prefix app/");
     return [america, shell];
   }

@@ -98,13 +98,11 @@ describe("holdfast rotation", () => {
     assert.match(stdout, /fails +│ It cannot log in\./);
   });
 
-  it("warns of an incomplete check, and with --strict ends with 1", async () => {
-    const { exitCode, stdout, stderr } = await holdfast("rotation check partly");
+  it("ends with 1 when a check is incomplete", async () => {
+    const { exitCode, stdout } = await holdfast("rotation check partly");
 
-    assert.equal(exitCode, 0);
+    assert.equal(exitCode, 1);
     assert.match(stdout, /Complete.*false/);
-    assert.match(stderr, /^Warning: the check is incomplete/);
-    assert.equal((await holdfast("rotation check partly --strict")).exitCode, 1);
   });
 
   it("registers a function with the authorities to trust for it", async () => {

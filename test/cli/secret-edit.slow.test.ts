@@ -56,7 +56,7 @@ describe("secret set and secret edit", () => {
 
     assert.equal(
       await stored(),
-      '{"user":"a=b","10":12345678901234567890,"port":5433,"1":"007","pem":"x\\n"}',
+      '{"user":"a=b","10":12345678901234567890,"port":5433,"1":"007","pem":"x"}',
     );
     assert.match(run.stderr, /^Warning: A value on the command line stays in the shell history/);
     assert.ok(!(run.stdout + run.stderr).includes("a=b"));
@@ -71,16 +71,6 @@ describe("secret set and secret edit", () => {
     const results = runs.map(({ stdout }) => (JSON.parse(stdout) as { Result: string }).Result);
     assert.deepEqual([results, runs[0]?.stderr], [["updated", "unchanged"], ""]);
     assert.equal(await stored(`${name}/empty`), '{"ids":[1e400]}');
-  });
-
-  it("warns before it creates a secret with the name of a folder", async () => {
-    await node.client.createSecret({ name: `${name}/dev/KEY`, secretString: "old" });
-    const line = `secret set ${name}/dev --from-file KEY=-`;
-
-    const [first, second] = [await holdfast(line, "new"), await holdfast(line, "newer")];
-
-    assert.match(first.stderr, /^Warning: \S+\/dev\/ is a folder/);
-    assert.deepEqual([second.stderr, await stored(`${name}/dev`)], ["", '{"KEY":"newer"}']);
   });
 
   it("keeps the keys of all concurrent writers, also while the secret is created", async () => {

@@ -99,14 +99,15 @@ describe("settings", () => {
     );
   });
 
-  it("keep their mark when an import replaces the value, and the plan says so", async () => {
+  it("lose their mark when an import replaces the value", async () => {
     writeFileSync(`${file}.new`, "NODE_ENV=another\n");
 
-    const plan = await node.holdfast(
-      `import ${file}.new --prefix each/ --existing overwrite --dry-run`,
-    );
+    await node.holdfast("copy each/NODE_ENV again/NODE_ENV --yes");
+    assert.match(await node.holdfast("secret show again/NODE_ENV"), /holdfast:plain/);
 
-    assert.match(plan, /keeps holdfast:plain=true, so the new value counts as a setting/);
+    await node.holdfast(`import ${file}.new --prefix again/ --existing overwrite --yes`);
+
+    assert.doesNotMatch(await node.holdfast("secret show again/NODE_ENV"), /holdfast:plain/);
   });
 
   it("include a connection's fields only if they cannot hold a credential", () => {

@@ -3,21 +3,33 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
-import { chownSync, cpSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import {
+  chmodSync,
+  chownSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { after, before, describe, it } from "mocha";
+import { variablesIn } from "../../src/base/env-file.ts";
 import { packageFolder, packageVersion } from "../../src/base/package-folder.ts";
 import { platformProgram } from "../support/kube-apiserver.ts";
 import { requireProgram } from "../support/private-server.ts";
 import { Server } from "../support/server-machine.ts";
+import { assertNothingToSteal } from "../support/stolen-volumes.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { eventually } from "../support/waiting.ts";
 
 interface Service {
   readonly image: string;
   readonly command: readonly string[];
-  readonly environment: Readonly<Record<string, string>>;
+  readonly environment: Readonly<Record<string, string | null>>;
   readonly healthcheck: { readonly test: readonly string[] };
   readonly volumes: readonly { readonly source: string; readonly target: string }[];
 }
@@ -31,6 +43,8 @@ interface ImageConfig {
 const source = join(packageFolder(), "cluster/container");
 const network = `127.${randomInt(1, 255)}.${randomInt(256)}`;
 const addressOf = (service: string): string => `${network}.${service.slice(-1)}`;
+
+const value = "s3cret-that-no-thief-may-find";
 
 let folder: TemporaryFolder;
 let services: Readonly<Record<string, Service>>;
@@ -80,11 +94,14 @@ async function buildBase(): Promise<void> {
 }
 
 /** As a container runtime would, except that all share one network and differ by address. */
-function start(name: string, command: readonly string[]): Server {
+function start(name: string, command: readonly string[], fromShell = {}): Server {
   const { volumes, environment } = services[name] ?? assert.fail(name);
   const mounts = volumes.map(({ source: volume, target }) => {
-    const path = join(folder.path, volume);
-    if (mkdirSync(path, { recursive: true }) !== undefined) chownSync(path, 10_001, 10_001);
+    const path = join(folder.path, basename(volume));
+    mkdirSync(path, { recursive: true });
+    // The manual's folder on the host belongs to another user, and a volume to the image's user.
+    if (volume.startsWith("/")) chmodSync(path, 0o777);
+    else chownSync(path, 10_001, 10_001);
     return `mount --bind ${path} ${root}${target}`;
   });
   const script = [
@@ -94,12 +111,28 @@ function start(name: string, command: readonly string[]): Server {
     ...mounts,
     `exec chroot --userspec=${image.User} ${root} /usr/bin/env -i "$@"`,
   ].join(" && ");
-  const variables = Object.entries({ ...environment, HOLDFAST_LISTEN: addressOf(name) });
+  const variables = Object.entries<string | null>({
+    ...environment,
+    ...fromShell,
+    HOLDFAST_LISTEN: addressOf(name),
+  }).filter(([, value]) => value !== null);
   const line = [...image.Env, ...variables.map((each) => each.join("=")), ...command];
-  const namespaces = ["--mount", "--pid", "--kill-child"];
+  const namespaces = ["--mount", "--pid", "--fork"];
   const server = new Server(spawn("unshare", [...namespaces, "sh", "-c", script, "sh", ...line]));
   started.push(server);
   return server;
+}
+
+/** The ID of a container's PID 1, as the host sees it. */
+function initOf({ child }: Server): number {
+  return Number(readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, "utf8"));
+}
+
+/** Killing `unshare` would leave the container running, as it has changed its user. */
+async function kill(server: Server): Promise<void> {
+  if ((server.child.exitCode ?? server.child.signalCode) !== null) return;
+  process.kill(initOf(server) || assert.fail("The container has no process."), "SIGKILL");
+  await server.exited;
 }
 
 async function finished(server: Server): Promise<string> {
@@ -107,9 +140,27 @@ async function finished(server: Server): Promise<string> {
   return `${server.output}exit ${server.child.exitCode}`;
 }
 
+function startAll(fromShell = {}): Server[] {
+  return Object.entries(services).map(([name, { command }]) =>
+    start(name, [...image.Entrypoint, ...command], fromShell),
+  );
+}
+
+/** Runs commands in a container, as the administrator. */
+function asAdministrator(...lines: string[]): Promise<string> {
+  const session = [
+    "holdfast cluster credentials holdfast-1 --cluster-secret-file /run/secrets/cluster-secret --to /tmp/admin",
+    ". /tmp/admin/admin.env",
+    ...lines,
+  ];
+  return finished(start("holdfast-1", ["sh", "-c", session.join(" && ")]));
+}
+
 describe("the container image", function () {
   this.bail(true);
   const cleanUp: AsyncDisposable[] = [];
+  let admin: Record<string, string>;
+  const dataVolumes = () => [1, 2, 3].map((number) => join(folder.path, `data-${number}`));
 
   before(async function () {
     for (const name of ["buildah", "tini"]) {
@@ -133,7 +184,7 @@ describe("the container image", function () {
   });
 
   after(async () => {
-    await Promise.all(started.map((server) => server.stop("SIGKILL")));
+    await Promise.all(started.map(kill));
     for (const each of cleanUp) await each[Symbol.asyncDispose]();
   });
 
@@ -167,28 +218,58 @@ describe("the container image", function () {
     );
     writeFileSync(join(root, "run/secrets/cluster-secret"), randomBytes(32).toString("hex"));
 
-    const nodes = names.map((name) =>
-      start(name, [...image.Entrypoint, ...(services[name]?.command ?? [])]),
-    );
+    const nodes = startAll({ HOLDFAST_BACKUP_EVERY: "2s" });
     await Promise.all(nodes.map((node) => node.ready()));
     const check = services["holdfast-3"]?.healthcheck.test.slice(1) ?? [];
     const health = check.map((word) => word.replace("127.0.0.1", "holdfast-3"));
     await eventually(async () => (await finished(start("holdfast-3", health))) === "exit 0");
-    const session = [
-      "holdfast cluster credentials holdfast-2 --cluster-secret-file /run/secrets/cluster-secret --to /tmp/admin",
-      ". /tmp/admin/admin.env",
-      "printf s3cret | holdfast secret create app --value-stdin",
+    const printed = await asAdministrator(
+      'echo "HOLDFAST_TOKEN=$HOLDFAST_TOKEN" && echo "AWS_SECRET_ACCESS_KEY=$AWS_SECRET_ACCESS_KEY"',
+      `printf ${value} | holdfast secret create app --value-stdin`,
       "holdfast secret get app",
       "true > /usr/local/file",
-    ];
-    const printed = await finished(start("holdfast-1", ["sh", "-c", session.join(" && ")]));
+    );
+    admin = variablesIn(
+      String(printed.match(/^(HOLDFAST_TOKEN|AWS_SECRET_ACCESS_KEY)=.*/gm)?.join("\n")),
+    );
+    // The second of two further backups has begun after the write.
+    const listBackups = () =>
+      readdirSync(join(folder.path, "backups")).filter((name) => name.endsWith(".hfb"));
+    const { length: count } = listBackups();
+    await eventually(() => listBackups().length >= count + 2);
     assert.match(printed, /s3cret.*Read-only file system/s);
 
-    for (const { child } of nodes) {
-      const init = readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, "utf8").trim();
+    for (const init of nodes.map(initOf)) {
       assert.match(readFileSync(`/proc/${init}/status`, "utf8"), /^Name:\ttini$.*^NSpid:.*\t1$/ms);
-      process.kill(Number(init), "SIGTERM");
+      process.kill(init, "SIGTERM");
     }
     for (const node of nodes) assert.match(await finished(node), /The node is stopping.*exit 0$/s);
+  });
+
+  it("leaves no value and no credential to a thief of every volume", () => {
+    const key = readFileSync(join(folder.path, "keys/unseal.key"), "utf8");
+
+    assertNothingToSteal([...dataVolumes(), join(folder.path, "backups")], {
+      key,
+      admin,
+      secrets: [value],
+    });
+  });
+
+  it("founds no region after the data volumes are lost, and restores the backup that it names", async () => {
+    for (const volume of dataVolumes()) rmSync(volume, { recursive: true });
+    const waiting = startAll();
+    const advice = /restart every member with --restore-from (\S+),/;
+    const { output: log } = (await waiting[0]?.printed(advice)) ?? assert.fail();
+    await Promise.all(waiting.map(kill));
+    assert.deepEqual(
+      dataVolumes().flatMap((volume) => readdirSync(volume)),
+      [],
+    );
+
+    const nodes = startAll({ HOLDFAST_RESTORE_FROM: advice.exec(log)?.[1] });
+
+    await Promise.all(nodes.map((node) => node.ready()));
+    assert.match(await asAdministrator("holdfast secret get app"), /s3cret.*exit 0$/s);
   });
 });

@@ -8,6 +8,7 @@ import {
   existsSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   writeFileSync,
 } from "node:fs";
@@ -27,6 +28,7 @@ import {
   startKubeApiServer,
   type KubeApiServer,
 } from "../support/kube-apiserver.ts";
+import { assertNothingToSteal } from "../support/stolen-volumes.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { passes, PodProcesses, type Pod, type Workload } from "./pod-processes.ts";
 import { storeAll } from "../support/defined-environment.ts";
@@ -234,6 +236,19 @@ describe("the Helm chart", function () {
     assert.match(readdirSync(processes.claim("backups-holdfast-0")).join(), /us-east-1.*\.hfb/);
   });
 
+  it("leaves no value and no credential to a thief of every volume", async () => {
+    using holdfast = client();
+    await holdfast.createSecret({ name: "sought", secretString: "a value to look for" });
+    const { "unseal-key": key = "", "cluster-secret": shared = "" } = await secretData();
+    const volumes = all.flatMap((each) => [
+      dataDir(each),
+      processes.claim(`backups-holdfast-${each}`),
+    ]);
+
+    const secrets = ["a value to look for", atob(shared)];
+    assertNothingToSteal(volumes, { key: atob(key), admin, secrets });
+  });
+
   it("serves the External Secrets recipe's role to a service account, with no static key", async () => {
     const page = readFileSync(
       join(packageFolder(), "docs/guides/external-secrets.md"),
@@ -367,15 +382,34 @@ describe("the Helm chart", function () {
     await loseVolume(...all);
     await start(...all);
     await pod(0).server.printed(/every member is empty, but --bootstrap-until passed/);
-    await kill(0);
-
+    await kill(...all);
+    // Another pod was the leader when the newest backup was taken.
+    const [from, to] = [0, 2].map((each) => processes.claim(`backups-holdfast-${each}`)) as [
+      string,
+      string,
+    ];
+    const name = String(readdirSync(from).findLast((each) => each.endsWith(".hfb")));
+    renameSync(join(from, name), join(to, name));
     const until = new Date(Date.now() + 3_600_000).toISOString();
-    await helm("upgrade", `bootstrap.until=${until},bootstrap.restoreFrom=/var/backups/holdfast`);
-    await start(0);
+    await helm("upgrade", `bootstrap.until=${until}`);
+    await start(...all);
+    const advice = /restart every member with --restore-from \S+\/(backups-holdfast-\d)\/(\S+),/;
+    const [, volume, newest] = advice.exec((await pod(0).server.printed(advice)).output) ?? [];
+    assert.notEqual(volume, "backups-holdfast-0");
+    await kill(...all);
+
+    await helm("upgrade", `bootstrap.restoreFrom=/var/backups/holdfast/${newest}`);
+    await start(...all);
     await ready(...all);
     await fetchCredentials();
 
-    await assertRegion(["n1", "n2", "n3"]);
+    using holdfast = client();
+    assert.equal((await holdfast.getSecretValue({ secretId: "app" })).secretString, "one");
+    const { members } = await holdfast.listMembers({});
+    assert.deepEqual(
+      members.map(({ standing }) => standing),
+      ["voter", "voter", "voter"],
+    );
   });
 
   it("never generates a second unseal key for a region", async () => {

@@ -180,6 +180,7 @@ describe("LocalFleet", () => {
       "MALLOC_ARENA_MAX",
       "MALLOC_MMAP_THRESHOLD_",
       "NODE_V8_COVERAGE",
+      "HOLDFAST_DEV",
       "PATH",
       "TMPDIR",
       "TZ",

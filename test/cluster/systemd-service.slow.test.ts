@@ -30,10 +30,14 @@ describe("the service of the unit for systemd", () => {
     folder = await temporaryFolder();
     chmodSync(folder.path, 0o755);
     machine = new Machine(join(folder.path, "home"), (await installedFromTarball()).bin);
+    delete machine.environment["HOLDFAST_DEV"];
+    await machine.output("mkdir backups");
     const setUp = blocksOf("docs/operate/deployment.md", "sh").join("");
     const [, envFile] = /holdfast\.env <<EOF\n(.*?)EOF/s.exec(setUp) ?? assert.fail(setUp);
     const assignments = `${readSetting("Service", "Environment")} ${envFile}`
       .replace("/var/lib/holdfast", machine.dataDir)
+      .replaceAll("/etc/holdfast/keys", machine.keyFolder)
+      .replace("/mnt/backups", join(machine.home, "backups"))
       .replace("10.0.0.11", ownHost());
     const variables = assignments
       .trim()
@@ -88,7 +92,7 @@ describe("the service of the unit for systemd", () => {
     const env = { MAINPID: String(server.child.pid) };
     execFileSync("sh", ["-c", readSetting("Service", "ExecReload")], { env });
 
-    await machine.output(`. ${machine.dataDir}/admin.env && holdfast status`);
+    await machine.output(". /etc/holdfast/keys/admin.env && holdfast status");
     assert.equal(await server.stop(), 0);
   });
 });

@@ -14,6 +14,14 @@ describe("the unit for systemd", () => {
     );
   });
 
+  it("gives the node a folder for its key outside the data directory", () => {
+    assert.match(
+      readSetting("Service", "ExecStartPre"),
+      /-m 700 -o holdfast .* \/etc\/holdfast\/keys$/,
+    );
+    assert.equal(readSetting("Service", "ReadWritePaths"), "-/etc/holdfast/keys -/mnt/backups");
+  });
+
   it("never stops restarting a node after a temporary failure", () => {
     const permanent = readSetting("Service", "RestartPreventExitStatus").split(" ").map(Number);
 

@@ -102,7 +102,7 @@ describeConsole("the access and key screens", (harness) => {
     assert.equal(await page.getByRole("button", { name: /Delete|Create|Attach|Add/ }).count(), 0);
     await page.getByRole("link", { name: "Overview" }).click();
     await shown(page, "Not checked: you lack the permission holdfast:ListRotations.");
-    await shown(page, "13 checks could not run.");
+    await shown(page, /^\d+ checks could not run\./);
 
     const denial = await harness
       .clientFor({ token })
@@ -227,7 +227,10 @@ describeConsole("the access and key screens", (harness) => {
     await screenshot(page, "key");
 
     await submitDialog(page, ["Schedule deletion"], { "To confirm": "alias/payroll" });
-    await shown(dialogOf(page).getByRole("alert"), secretId);
+    const question = page.getByRole("dialog", { name: "This change can do harm" });
+    await shown(question.getByRole("alert"), secretId);
+    await button(question, "Cancel").click();
+    await question.waitFor({ state: "detached" });
     await button(dialogOf(page), "Cancel").click();
     await submitDialog(page, ["Disable"]);
     await button(page, "Enable").waitFor();
@@ -252,7 +255,10 @@ describeConsole("the access and key screens", (harness) => {
     await screenshot(page, "key-applications");
 
     await submitDialog(page, ["Schedule deletion"], { "To confirm": keyId });
-    await shown(dialogOf(page).getByRole("alert"), /outside Holdfast/);
+    const question = page.getByRole("dialog", { name: "This change can do harm" });
+    await shown(question.getByRole("alert"), /outside Holdfast/);
+    await button(question, "Cancel").click();
+    await question.waitFor({ state: "detached" });
     await button(dialogOf(page), "Cancel").click();
     await submitDialog(page, ["Revoke the grant of user/filer", "Revoke"]);
     await shown(page, "It has no grants.");

@@ -62,10 +62,11 @@ describeConsole("a folder's activity", (harness) => {
 
     await page.getByText("Undo 4 changes").click();
     await button(dialogOf(page), "Preview").click();
-    await shown(page, "undo/token was changed again later.");
     await shown(page, "you may not delete it");
     await screenshot(page, "undo");
     assert.equal(await storedValue(harness, "undo/token"), "t3");
+    await shown(page, "undo/token was changed again later");
+    await page.getByLabel("Go on anyway").check();
     await confirm(page, "Change 3 secrets");
 
     assert.deepEqual(await stored("undo/env", "undo/token", "undo/other"), [

@@ -54,7 +54,7 @@ describeConsole("the effect of a change", (harness) => {
     await button(page, "Delete").click();
     await shown(dialogOf(page), "would no longer resolve: URL");
     assert.ok(await button(dialogOf(page), "Delete").isDisabled());
-    await page.getByLabel("Break these environments").check();
+    await page.getByLabel("Go on anyway").check();
     assert.ok(await button(dialogOf(page), "Delete").isEnabled());
     await confirm(page, "Cancel");
 
@@ -65,7 +65,7 @@ describeConsole("the effect of a change", (harness) => {
     await button(dialogOf(page), "Delete").click();
     await shown(dialogOf(page), "In quay/prod/: URL");
     assert.equal(await storedValue(harness, "quay/prod/KEY"), "old-canary");
-    await button(page, "Save anyway").click();
+    await button(page, "Go on anyway").click();
     await shown(page, "Deleted quay/prod/KEY.");
     await assert.rejects(storedValue(harness, "quay/prod/KEY"), /marked for deletion/);
   });
@@ -84,7 +84,7 @@ describeConsole("the effect of a change", (harness) => {
 
     await button(page, "Leave out /mole/prod/DB").click();
     await dialogOf(page).getByText("would no longer resolve: A").waitFor({ state: "detached" });
-    await page.getByLabel("Break these environments").check();
+    await page.getByLabel("Go on anyway").check();
     await confirm(page, "Save 2 changes");
 
     assert.equal(await storedValue(harness, "/mole/prod/NODE_OPTIONS"), "--no-warnings");

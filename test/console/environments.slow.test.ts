@@ -158,11 +158,11 @@ describeConsole("environments in the grid", function (harness) {
     const page = await open();
     await pick(page, "Manage mill/shared/", "Delete environment");
     await enter(page, "shared");
-    await shown(dialogOf(page), /mill\/dev\/would no longer resolve/);
+    await shown(dialogOf(page), /mill\/dev\/ would no longer resolve/);
     await checkAccessibility(page);
     assert.deepEqual(await read("staging/"), { DB_HOST: "common" });
 
-    await page.getByLabel("Break these environments").check();
+    await page.getByLabel("Go on anyway").check();
     await confirm(page, "Confirm");
     await assert.rejects(read("staging/"), { code: "environment_unresolved" });
 
@@ -170,7 +170,6 @@ describeConsole("environments in the grid", function (harness) {
     await page.getByText("Undo 2 changes").first().click();
     await button(dialogOf(page), "Preview").click();
     await shown(dialogOf(page), "unless they can also read mill/shared/");
-    await page.getByLabel("Accept that readers may be locked out").check();
     await confirm(page, "Change 2 secrets");
     assert.deepEqual(await read("shared/"), { DB_HOST: "common" });
   });
@@ -185,6 +184,7 @@ describeConsole("environments in the grid", function (harness) {
       "Another folder": "kiln-base",
     });
     await shown(dialogOf(page), /user\/miller (will|may) be locked out/);
+    await page.getByLabel("Go on anyway").check();
     await confirm(page, "Confirm");
     assert.equal(await storedValue(harness, "kiln/dev/"), '{"A":"x","B":"x"}');
 

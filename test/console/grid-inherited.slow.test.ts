@@ -230,9 +230,10 @@ describeConsole("the grid of defined environments", (harness) => {
     await review(page);
     await shown(dialogOf(page), "move/prod/GUARDED has a resource policy");
     await shown(dialogOf(page), "do not apply to the new name");
-    await shown(dialogOf(page), "OLD_KEY is overridden in move/pr-1/");
     assert.ok(await button(page, "Save 1 change").isDisabled());
     await button(page, "Leave out move/prod/BARE").click();
+    await shown(dialogOf(page), "In move/pr-1/, the override of OLD_KEY would stay behind");
+    await page.getByLabel("Go on anyway").check();
     await save(page, 1);
 
     const { kmsKeyId, description, tags } = await client.describeSecret({

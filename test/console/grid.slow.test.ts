@@ -226,7 +226,7 @@ describeConsole("the grid", (harness) => {
     assert.deepEqual(values, ["http://{{holdfast:./HOST}}/", "é", "p", "d"]);
     await typeInto(page, "env/TYPO", "{{holdfast:elsewhere/key}}");
     await review(page);
-    await shown(page, "it refers to elsewhere/key, which does not exist");
+    await shown(page, "it refers to elsewhere/key, which would not exist");
   });
 
   it("refuses a file whose name states another format", async () => {

@@ -199,8 +199,8 @@ describeConsole(
       await harness.client.tagResource({ secretId, tags: [{ key, value: "true" }] });
 
       const [without, all] = [
-        await holdfast("admin", line),
-        await holdfast("admin", `${line} --include-plain`),
+        await holdfast("admin", line, 1),
+        await holdfast("admin", `${line} --include-plain`, 1),
       ];
 
       await harness.client.untagResource({ secretId, tagKeys: [key] });
@@ -225,7 +225,7 @@ describeConsole(
       assert.match(JSON.stringify(preview["Problems"]), /Copies were not searched/);
       await as("alice").whoAmI();
 
-      const report = await holdfast("admin", "access offboard user/alice --rotate", 0, second);
+      const report = await holdfast("admin", "access offboard user/alice --rotate", 4, second);
 
       assert.deepEqual(column(report, "Secrets", "Name", "Knows", "Rotation"), [
         "app/batch: the current value: none",
@@ -265,7 +265,7 @@ describeConsole(
       await page.goto(await harness.url("/secret/app/console"));
       await button(page, "Sign in").waitFor();
       await until("the rotated secret leaves the list", async () => {
-        const again = await holdfast("admin", "access offboard user/alice --dry-run");
+        const again = await holdfast("admin", "access offboard user/alice --dry-run", 4);
         return again["Secrets"]?.length === 8;
       });
       await holdfast("admin", "access offboard user/alicia", 1);
@@ -306,7 +306,7 @@ describeConsole(
 
     it("lets an administrator who may not read values close the list, and pass it to the command", async () => {
       const page = await openChecklist("user/bob", tokens.auditor);
-      const strict = "access offboard user/bob --dry-run --strict --accept-file";
+      const line = "access offboard user/bob --dry-run --accept-file";
       await shown(page, "holdfast access grant user/auditor read '*' --for 1h");
       await box(page, "Still in use: app/").check();
       await box(page, "search:copies").check();
@@ -327,8 +327,8 @@ describeConsole(
         const { records } = await harness.client.searchAudit({ action: "Offboard" });
         return records.some(({ json = "" }) => /app\/changed@.*search:copies/.test(json));
       });
-      await holdfast("auditor", `${strict} ${path}`);
-      await holdfast("auditor", `${strict} ${path} --local-only`, 1);
+      await holdfast("auditor", `${line} ${path}`);
+      await holdfast("auditor", `${line} ${path} --local-only`, 1);
       await page.getByRole("button", { name: /^Done, or needs no action/ }).click();
       await box(page, "app/unread").uncheck();
       await accept(page, /^1 open/);
@@ -418,7 +418,7 @@ describeConsole(
 
       await screenshot(page, "theft");
       const { path } = await download(page);
-      const report = await holdfast("admin", `cluster exposed --strict --accept-file ${path}`, 1);
+      const report = await holdfast("admin", `cluster exposed --accept-file ${path}`, 1);
       assert.ok(column(report, "Checklist", "Name", "State")?.includes("app/remote: accepted"));
     });
   },

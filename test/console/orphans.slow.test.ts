@@ -106,7 +106,7 @@ describeConsole(
       await dialog.getByLabel("Include shop/prod/").check();
       await shown(dialog, "update shop/prod/MODE (it has changed since");
       assert.ok(await button(dialog, "Adopt").isDisabled(), "a later change");
-      await dialog.getByLabel("Replace the later changes to shop/prod/MODE").check();
+      await dialog.getByLabel("Go on anyway").check();
       await checkAccessibility(page);
       await screenshot(page, "orphans-adopt");
       await button(dialog, "Adopt").click();
@@ -128,7 +128,7 @@ describeConsole(
         await type(`${one} --force --yes`),
         /^1 .*changed blog\/prod\/.*no longer resolve/s,
       );
-      assert.match(await type(`${both} --yes`), /^1 .*MODE \(it has changed.*Add --force/s);
+      assert.match(await type(`${both} --yes`), /^1 .*MODE has changed since.*add --force/s);
       assert.match(await type(`${both} --force`), /^2 .*delete blog\/base\/OLD/s);
       assert.match(await type(`${both} --force --dry-run`), /^0 .*would be adopted/s);
       assert.match(await exported("blog/prod/"), /^0 MODE=later\nOLD=key\nURL=key\n/);

@@ -207,9 +207,6 @@ describeConsole(
       await button(page, "Create token").click();
       await dialogOf(page).getByLabel("Name").first().fill("job");
       await page.getByRole("radio", { name: "Trusted workload" }).check();
-      await dialogOf(page).getByLabel("Subject").fill("repo:acme/kiosk:pull_request");
-      await page.getByRole("checkbox", { name: "Trust every pull request" }).waitFor();
-      assert.ok(await button(dialogOf(page), "Create token").isDisabled());
       await inspect(page, "trust-form");
       await dialogOf(page).getByLabel("Subject").fill(subject);
       await button(dialogOf(page), "Create token").click();
@@ -345,8 +342,7 @@ describeConsole(
       ]);
     });
 
-    it("gets an HTTPS webhook's signing key, and the command for the standby", async () => {
-      await harness.client.protectRegion({ to: standby, standby: true });
+    it("gets an HTTPS webhook's signing key", async () => {
       await using receiver = await WebhookReceiver.start();
       const page = await open("Webhooks");
       await button(page, "Create webhook").click();
@@ -356,12 +352,7 @@ describeConsole(
       await button(dialogOf(page), "Create webhook").click();
       const key = await page.getByText(/^whsec_/).innerText();
 
-      await shown(page, `sign in to ${standby}`);
       await inspect(page, "webhook-created");
-      assert.equal(
-        await copyCode(page),
-        `holdfast webhook create kiosk/deploys --format eventbridge --prefix ${prod} --inherited --url-file URL_FILE --signing-key-file KEY_FILE`,
-      );
       await button(page, "Done").click();
       await button(page, "Test kiosk/deploys").click();
       assert.ok(isSigned(await receiver.next(), key));

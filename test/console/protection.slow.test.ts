@@ -11,7 +11,7 @@ import { dialogOf, navigate, shown, submitDialog } from "./steps.ts";
 
 /** The common dialog may lie on top of a page's own. */
 function questionOf(page: Page): Locator {
-  return page.getByRole("dialog", { name: "This change can stop programs" });
+  return page.getByRole("dialog", { name: "This change can do harm" });
 }
 
 function overrideField(within: Page | Locator, word: string): Locator {
@@ -92,7 +92,7 @@ describeConsole("protected environments", (harness) => {
     await overrideField(page, "fort/prod").fill("fort/dev");
     await shown(dialog, "would no longer resolve: URL");
     assert.ok(await button(dialog, "Delete").isDisabled());
-    assert.equal(await page.getByLabel("Break these environments").count(), 0);
+    assert.equal(await page.getByLabel("Go on anyway").count(), 0);
 
     await overrideField(page, "fort/prod").fill("fort/prod");
     assert.equal(await isPrimary(button(dialog, "Delete")), false);
@@ -158,9 +158,9 @@ describeConsole("protected environments", (harness) => {
 
     await button(page, "Attach").click();
     await overrideField(question, "wall/prod").waitFor();
-    assert.ok(await button(question, "Save anyway").isDisabled());
+    assert.ok(await button(question, "Go on anyway").isDisabled());
     await overrideField(question, "wall/prod").fill("wall/prod");
-    await button(question, "Save anyway").click();
+    await button(question, "Go on anyway").click();
     await shown(page, "Attached AWSCURRENT.");
     await assertStopped("wall");
   });
@@ -173,7 +173,7 @@ describeConsole("protected environments", (harness) => {
     await shown(questionOf(page), "In yard/prod/: URL");
     await assertReadable("yard");
 
-    await button(questionOf(page), "Save anyway").click();
+    await button(questionOf(page), "Go on anyway").click();
     await shown(page, "Attached AWSCURRENT.");
     await assertStopped("yard");
   });
@@ -182,17 +182,17 @@ describeConsole("protected environments", (harness) => {
     await createUnprotected("ward");
     const page = await harness.open("/secret/ward-base/DB");
     await button(page, "Delete").click();
-    await page.getByLabel("Break these environments").check();
+    await page.getByLabel("Go on anyway").check();
     await harness.client.setEnvironmentProtection({ name: "ward/prod/", isProtected: true });
     await button(dialogOf(page), "Delete").click();
     const question = questionOf(page);
     await shown(question, "ward/prod/ is protected, and this would stop it");
-    assert.ok(await button(question, "Save anyway").isDisabled());
+    assert.ok(await button(question, "Go on anyway").isDisabled());
     await assertReadable("ward");
     await screenshot(page, "protection-rejected");
 
     await question.getByLabel("To confirm, type ward/prod").fill("ward/prod");
-    await button(question, "Save anyway").click();
+    await button(question, "Go on anyway").click();
     await shown(page, "Deleted ward-base/DB.");
     await assertStopped("ward");
   });
@@ -207,8 +207,8 @@ describeConsole("protected environments", (harness) => {
     await shown(page, file.name);
     await button(page, "Create secret").click();
     await shown(questionOf(page), /KEYSTORE.*binary/);
-    await page.getByLabel("Break these environments").check();
-    await button(questionOf(page), "Save anyway").click();
+    await page.getByLabel("Go on anyway").check();
+    await button(questionOf(page), "Go on anyway").click();
 
     await shown(page, "Created silo/prod/KEYSTORE.");
   });
@@ -240,7 +240,7 @@ describeConsole("protected environments", (harness) => {
     await button(proposer, "Remove").click();
     await review(proposer);
     await proposer.getByLabel("Reason").fill("Unused");
-    await proposer.getByLabel("Break these environments").check();
+    await shown(proposer, "is protected, and SPARE would be removed");
     await confirm(proposer, "Propose 1 change");
 
     const { proposals } = await harness.clientFor({ token }).listProposals({});
@@ -316,30 +316,17 @@ describeConsole("protected environments", (harness) => {
     assert.deepEqual(await listProtected("tent/"), []);
   });
 
-  it("finishes the set-up if the region cannot protect production, and says so", async () => {
-    const page = await harness.open("/secrets?folder=hut/");
-    const json = { code: "upgrade_under_way", message: "The region is being upgraded." };
-    await page.route("**/SetEnvironmentProtection", (route) =>
-      route.fulfill({ status: 400, json }),
-    );
-    await submitDialog(page, ["Create application"]);
-
-    await shown(page, "Could not protect hut/prod/. The region is being upgraded.");
-    await link(page, "prod").waitFor();
-  });
-
-  it("offers a writer no protection, in the set-up or in the menu", async () => {
+  it("protects the production of a writer, who cannot change that in the menu", async () => {
     const token = await userWith("barn-dev", "write", "barn/");
     const page = await harness.open("/secrets?folder=barn/", { token });
     await button(page, "Create application").click();
     await checkAccessibility(page);
-    assert.equal(await page.getByLabel("Protect production").count(), 0);
     await confirm(page, "Create application");
     await button(page, "Manage barn/prod/").click();
     await page.getByRole("menuitem", { name: "Add a preview" }).waitFor();
 
     assert.equal(await page.getByRole("menuitem", { name: "Protect" }).count(), 0);
-    assert.deepEqual(await writesOf(page, "SetEnvironmentProtection"), []);
+    assert.deepEqual(await listProtected("barn/"), ["barn/prod/"]);
   });
 
   it("lets a manager turn protection on and off, and shows both under Activity", async () => {

@@ -103,8 +103,8 @@ describeConsole(
       const changes = [define("broken/"), put("broken/URL", "{{holdfast:./GONE}}")];
       await harness.clientFor({}).changeSecrets({ changes });
       const page = await harness.open("/regions/switchover");
-      await choose(page, "Secrets", "Secrets with a name prefix");
-      await page.getByLabel("Name prefix", { exact: true }).fill("shop/api");
+      await choose(page, "Secrets", "Secrets in a folder");
+      await page.getByLabel("Folder", { exact: true }).fill("shop/api*");
       await button(page, "Next").click();
       await shown(page, `Readiness of ${standby}`);
       await button(page, "Next").click();
@@ -116,7 +116,7 @@ describeConsole(
       await page.getByRole("link", { name: "Regions and cluster" }).first().click();
       await page.getByRole("tab", { name: "Replication rules" }).click();
       await shown(page, "Rejected");
-      await submitDialog(page, ["Add rule"], { "Name prefix": "shop/" });
+      await submitDialog(page, ["Add rule"], { Folder: "shop/" });
       await shown(page.getByRole("table", { name: "Rules" }), "shop/");
       await checkAccessibility(page);
     });
@@ -129,8 +129,40 @@ describeConsole(
       await page.route("**/call/PlanUnprotectRegion", (route) => route.fulfill({ json }));
       await page.getByRole("tab", { name: "Replication rules" }).click();
       await page.getByRole("row", { name: /till/ }).getByRole("button").click();
-      await shown(dialogOf(page), "till/prod/ (protected), 1 that you may not see.");
+      await page.getByLabel("To confirm").fill(standby);
+      await button(dialogOf(page), "Remove").click();
+      const question = page.getByRole("dialog", { name: "This change can do harm" });
+      await shown(question, "cannot serve all variables of till/prod/.");
+      await shown(question, "further environments (1)");
       await checkAccessibility(page);
+    });
+
+    it("asks before it removes a voter that the quorum needs", async () => {
+      harness.expectErrors(/400/);
+      const page = await harness.open("/regions");
+      // Each region has one node, so the second member and the server's objection are made up.
+      const status = await harness.clientFor({}).status();
+      const members = [...status.members, { ...status.members[0], nodeId: "second" }];
+      await page.route("**/call/Status", (route) =>
+        route.fulfill({ json: { ...status, members } }),
+      );
+      const objection = { code: "quorum_at_risk", message: "Only 1 voter would be left." };
+      await page.route("**/call/RemoveMember", (route) =>
+        (route.request().postDataJSON() as { force: boolean }).force
+          ? route.fulfill({ json: {} })
+          : route.fulfill({ status: 400, json: objection }),
+      );
+      await page.reload();
+      await page.getByRole("tab", { name: "Nodes" }).click();
+      await button(page, "Remove second").click();
+      await page.getByLabel("To confirm").fill("second");
+      await button(dialogOf(page), "Remove").click();
+      const question = page.getByRole("dialog", { name: "This change can do harm" });
+      await shown(question, objection.message);
+
+      await button(question, "Go on anyway").click();
+
+      await shown(page, "Removed second.");
     });
 
     /** The nodes advertise other addresses than the page's, as they do behind a balancer. */

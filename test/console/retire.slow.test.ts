@@ -21,7 +21,7 @@ describeConsole("retiring an application in the console", (harness) => {
     return harness.open(`/secrets?folder=${app}/`, { token: String(token) });
   }
 
-  it("shows the plan, wants the name and the override, and gives the way back", async () => {
+  it("shows the plan, wants the override, and gives the way back", async () => {
     const { client } = harness;
     const page = await openAs("own", "ended");
     await client.createServiceToken({ prefix: "ended/prod/", name: "deploy" });
@@ -31,12 +31,12 @@ describeConsole("retiring an application in the console", (harness) => {
     await page.getByRole("menuitem", { name: "Retire application" }).click();
     const dialog = dialogOf(page);
     await shown(dialog, "service token deploy of ended/prod/");
-    await dialog.getByRole("textbox").fill("ended");
-    assert.ok(await button(dialog, "Retire").isDisabled());
-    await dialog.getByLabel("Override the protection of ended/prod/").check();
     await checkAccessibility(page);
     await screenshot(page, "retire");
     await button(dialog, "Retire").click();
+    const question = page.getByRole("dialog", { name: "This change can do harm" });
+    await question.getByRole("textbox").fill("ended/prod");
+    await button(question, "Go on anyway").click();
 
     await shown(page, "Retired ended/");
     await shown(page, /holdfast access grant user\/ended-own own ended\//);
@@ -52,8 +52,10 @@ describeConsole("retiring an application in the console", (harness) => {
     await button(page, "Manage needed/").click();
     await page.getByRole("menuitem", { name: "Retire application" }).click();
 
-    await shown(page, "needed/ is still needed");
-    assert.ok(await button(dialogOf(page), "Retire").isDisabled());
+    await dialogOf(page).getByRole("textbox").fill("needed");
+    await button(dialogOf(page), "Retire").click();
+
+    await shown(page, /needed\/ is still needed/);
   });
 
   it("is not offered to a manager", async () => {

@@ -80,8 +80,11 @@ describeConsole(
       await screenshot(page, "rotation-objections");
       await button(page, "Rotate now").click();
       const confirm = dialogOf(page).getByRole("button", { name: "Rotate now" });
-      await dialogOf(page).getByLabel("Rotate anyway").waitFor();
-      assert.equal(await confirm.isDisabled(), true);
+      await confirm.click();
+      const question = page.getByRole("dialog", { name: "This change can do harm" });
+      await shown(question, /objection to rotating grid\/prod\/DB_LOGIN/);
+      await button(question, "Cancel").click();
+      await question.waitFor({ state: "hidden" });
       await button(page, "Cancel").click();
 
       await harness.client.deleteSecret({ secretId: "grid/later/URL" });
@@ -173,10 +176,9 @@ describeConsole(
 
       await shown(dialogOf(page), /orders\/prod\/COPY holds a copy/);
       const confirm = dialogOf(page).getByRole("button", { name: "Retry now" });
-      assert.equal(await confirm.isDisabled(), true);
       await checkAccessibility(page);
-      await dialogOf(page).getByLabel("Rotate anyway").check();
       await confirm.click();
+      await button(page, "Go on anyway").click();
       await shown(newestRun(page), "Succeeded");
       assert.notEqual(await password(), before);
     });
@@ -191,7 +193,8 @@ describeConsole(
 
       await shown(page, /would break every reference to a field of orders\/fields/);
       await button(page, "Next").click();
-      await shown(page, "The check has not passed.");
+      await page.getByRole("button", { name: /^Save/ }).click();
+      await shown(page, /There is an objection to rotating orders\/fields/);
     });
 
     it("does not pass a failed check without consent", async () => {

@@ -259,7 +259,7 @@ describeConsole(
       assert.deepEqual(denials.records, []);
     });
 
-    it("shares an added source, and ends the share of a removed one, only with consent", async () => {
+    it("shares an added source only with consent, and ends that share with its source", async () => {
       await createApplications(["forge"], "ore");
       await create("coal/FUEL");
       const page = await harness.open("/secrets?folder=forge/");
@@ -276,7 +276,13 @@ describeConsole(
       const add = () => dialogOf(page).getByLabel("Another folder").fill("coal");
 
       assert.deepEqual(await edit(add, "Share coal/", "yes"), ["coal/"]);
-      assert.deepEqual(await edit(() => box("coal/").uncheck(), "Stop sharing coal/", "yes"), []);
+      await navigate(page, "/secrets?folder=forge/");
+      await manage(page, "forge/prod/", "Includes and offline use");
+      await box("coal/").uncheck();
+      await button(dialogOf(page), "Save").click();
+      await shown(dialogOf(page), "the share of coal/ with the readers of forge/prod/ ends");
+      await confirm(page, "Confirm");
+      assert.deepEqual(await sharedWith("forge/prod/"), []);
       assert.deepEqual(await edit(add, "Share coal/", "no"), []);
 
       await harness.client.putGrant({
@@ -287,11 +293,9 @@ describeConsole(
       await manage(page, "forge/dev/", "Delete environment");
       await dialogOf(page).getByLabel("To confirm").fill("dev");
       await button(dialogOf(page), "Delete environment").click();
-      await box("Stop sharing ore/dev/").waitFor();
+      await shown(dialogOf(page), "ore/dev/ stays shared");
       await confirm(page, "Confirm");
       assert.deepEqual(await sharedWith("forge/dev/"), ["ore/dev/"]);
-      await submitDialog(page, ["Add environment"], { Name: "dev" });
-      await shown(dialogOf(page).getByRole("alert"), "ore/dev/");
     });
 
     it("offers to share the secret that a new reference needs", async () => {

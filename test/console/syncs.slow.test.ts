@@ -103,6 +103,32 @@ describeConsole(
       };
     }
 
+    it("marks a failing sync on the start page, and finds it with Ctrl-K", async () => {
+      const github = new GitHubStandIn();
+      await using served = await serve(github);
+      await using _allowed = await allow(served);
+      await storeAll(harness.client, {
+        "marked/prod/KEY": "value",
+        "marked/prod/.environment": {},
+      });
+      const named = { prefix: "marked/prod/", name: "github" };
+      const { credential } = github;
+      const destination = "github:acme/marked/production";
+      await harness.client.createSync({ ...named, destination, url: served.url, credential });
+      github.credential = "another";
+      await harness.client.runSync(named);
+      const page = await openAs(harness, "own", "marked");
+
+      await page.getByRole("link", { name: "Secrets", exact: true }).first().click();
+      await page.getByRole("img", { name: "A sync is failing" }).waitFor();
+      await page.keyboard.press("Control+k");
+      await page.getByRole("combobox").fill("acme/marked");
+      await page.getByRole("option", { name: /Sync github of marked\/prod\// }).click();
+
+      await shown(page.getByRole("group", { name: "Sync github" }), /^failing$/);
+      await harness.client.deleteSync(named);
+    });
+
     it("lets a lead create a sync, and repair its expired credential", async () => {
       const github = new GitHubStandIn();
       await using served = await serve(github);
@@ -247,12 +273,13 @@ describeConsole(
       await choose(page, "Variables", "All but some");
       await dialog.getByLabel("Their names").fill("LOCAL, <b>bold</b>");
       await button(dialog, "Show the plan").click();
-      await shown(dialog, "till/prod/ has no variable <b>bold</b>.");
+      await shown(dialog, "The sync's environment has no variable <b>bold</b>.");
       await dialog.getByLabel("Share till/base/").check();
       assert.ok(await button(dialog, "Create sync").isDisabled());
       await inspect(page, "sync-plan");
       await dialog.getByLabel("Take over what is there").click();
       await button(dialog, "Create sync").click();
+      await button(page, "Go on anyway").click();
       await finish(page);
       assert.deepEqual(values(), { KEY: "ours", HOST: "127.0.0.1" });
 
@@ -281,6 +308,8 @@ describeConsole(
       await button(dialog, "Show the plan").click();
       await shown(dialog.getByRole("row", { name: "HOST" }), "delete");
       await button(dialog, "Save").click();
+      await shown(page, /With LOCAL, the sync may send a secret/);
+      await button(page, "Go on anyway").click();
       await finish(page);
       assert.deepEqual(values(), { KEY: "later", LOCAL: "local" });
 

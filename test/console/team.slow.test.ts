@@ -382,7 +382,7 @@ describeConsole(
       const read = "holdfast secret get shop/dev/STRIPE_TEST";
       await run("dana", read);
       await run("dana", "holdfast access request read shop/prod/ --for 1h --reason Again");
-      const report = await run("admin", command);
+      const report = await run("admin", command, 4);
       assert.match(report, /^access request\tread shop\/prod\//m);
       await run("dana", read, 1);
       await shown(await signOn("dana"), /offboarded/);

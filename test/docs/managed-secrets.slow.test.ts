@@ -106,10 +106,10 @@ describe("the manual's PostgreSQL provisioner", () => {
   it("is left alone by an undo, and copied as an ordinary secret", async () => {
     const at = new Date().toISOString();
     assert.match(
-      await holdfast(`restore --prefix postgres! --at ${at} --yes`),
+      await holdfast(`restore --prefix postgres!* --at ${at} --yes`),
       /managed by postgres/,
     );
-    await holdfast(`copy ${SecretId} copied --with-tags --yes`);
+    await holdfast(`copy ${SecretId} copied --with-tags --yes --force`);
     const { owningService } = await node.admin.describeSecret({ secretId: "copied" });
     assert.equal(owningService, undefined);
   });

@@ -51,20 +51,6 @@ describe("the recipe", () => {
     for (const each of [node, ...providers]) await each[Symbol.asyncDispose]();
   });
 
-  it("for GitHub Actions gets a warning if it binds no subject", async () => {
-    await setUp(`holdfast access create role/other
-      holdfast access provider put other --issuer URL --audience holdfast`);
-    const bind = (claims: string) =>
-      shell(
-        `holdfast access provider bind other role/other --claim ${claims} 2>&1`,
-        node.environment,
-      );
-
-    assert.match(await bind("repository=acme/shop --claim ref=refs/heads/main"), /pull request/);
-    assert.doesNotMatch(await bind("repository=acme/shop --claim sub=job"), /pull request/);
-    assert.doesNotMatch(await bind("groups=auditors"), /pull request/);
-  });
-
   it("for pods restarts the program with a new value", async () => {
     const [script = ""] = blocksOf("docs/guides/restart-pods.md", "sh");
     const [spec = ""] = blocksOf("docs/guides/restart-pods.md", "yaml");

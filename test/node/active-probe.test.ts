@@ -39,7 +39,7 @@ describe("a node that cannot reach its standby after an outage", () => {
     const start = (each: AssembledNode) => ({ provides: started.push(each) });
     await using node = await startDevNode({
       clock,
-      features: [...features, { name: "spy", start }],
+      features: [...features, { name: "spy", dependents: {}, start }],
     });
     const [inside = assert.fail()] = started;
     const { environment } = node;

@@ -54,6 +54,7 @@ const note = (message: string) => ({
 
 const noticeboard = defineFeature({
   name: "noticeboard",
+  dependents: {},
   requirements: { CreateWebhook: onRegion, ListWebhooks: onRegion },
   tables: { notes },
   start(node: NodeParts) {

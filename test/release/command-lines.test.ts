@@ -8,7 +8,11 @@ import { deletedSpellings } from "../cli/deleted-spellings.ts";
 import { rejectedBy } from "./command-lines.ts";
 
 /** What the changelog says will fail. */
-const breaks = [...deletedSpellings.map(([spelling]) => spelling), "access policy lint --since"];
+const breaks = [
+  ...deletedSpellings.map(([spelling]) => spelling),
+  "access policy lint --since",
+  "rotation check --strict",
+];
 
 function isAnnouncedBreak(line: string): boolean {
   return breaks.some((spelling) => {

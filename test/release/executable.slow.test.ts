@@ -1,6 +1,7 @@
 // The single executable, used by an ordinary user on machines whose PATH has no Node.js.
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
+import { hash } from "node:crypto";
 import { once } from "node:events";
 import {
   copyFileSync,
@@ -9,15 +10,19 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { before, describe, it, type Context } from "mocha";
+import { openRequest } from "../../src/base/outbound-http.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { nodeOptionsFor } from "../../src/contract/local/node-options.ts";
 import { fourFreePorts } from "../cli/dev-node.ts";
 import { findChromium, launchBrowser } from "../console/browser.ts";
+import { problemsIn } from "../core/health/drill.ts";
 import { builtExecutable, type BuiltExecutable } from "../support/built-executable.ts";
 import { installedFromTarball } from "../support/installed-package.ts";
 import { requireCondaProgram } from "../support/private-server.ts";
@@ -41,6 +46,14 @@ function requireRoot(test: Context): void {
 function argumentsOfNode({ child: { pid } }: Server): string[] {
   const node = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim();
   return readFileSync(`/proc/${node}/cmdline`, "utf8").split("\0");
+}
+
+async function download({ environment, dataDir }: Machine, path: string): Promise<Buffer> {
+  const url = `https://${environment["HOLDFAST_ADVERTISE"]}:7401${path}`;
+  const ca = readFileSync(join(dataDir, "tls/ca.pem"), "utf8");
+  const response = await openRequest(url, { ca, signal: undefined });
+  assert.equal(response.statusCode, 200, path);
+  return buffer(response);
 }
 
 describe("the executable", () => {
@@ -159,6 +172,68 @@ describe("the executable", () => {
     );
 
     assert.equal(github.values().get("KEY"), "sealed");
+  });
+
+  it("serves the console, rotates and syncs after its unpacked files are deleted", async function () {
+    await using database = await postgresDatabase(this);
+    const { first, server } = await region();
+    await server.stop();
+    const file = join(first.dataDir, "config.json");
+    const settings = JSON.parse(readFileSync(file, "utf8")) as object;
+    writeFileSync(file, JSON.stringify({ ...settings, outbound: { syncHosts: ["127.0.0.1"] } }));
+    const main = String(argumentsOfNode(await first.start(init).ready()).at(-3));
+    const unpacked = String(/^.*\/holdfast-code-\d+/.exec(main));
+    using client = clientOf(first);
+    const login = { username: "shop", password: "first" };
+    await database.addUser(login);
+    const secretString = JSON.stringify({ ...database.place, ...login });
+    await client.createSecret({ name: "db", secretString });
+    await storeAll(client, { "shop/prod/.environment": {}, "shop/prod/KEY": "sealed" });
+    const github = new GitHubStandIn();
+    await using served = await serveAllowed(github, client);
+    const { destination, credential } = github;
+
+    rmSync(unpacked, { recursive: true });
+
+    const page = await download(first, "/console/");
+    const [script] = /\/console\/assets\/[^"]+\.js/.exec(page.toString()) ?? [];
+    assert.ok((await download(first, String(script))).length > 0);
+    const installer = (await download(first, "/install.sh")).toString();
+    const [, checksum] = /^javascript (\w+) /m.exec(installer) ?? [];
+    const archive = await download(first, `/install/${checksum}/holdfast-cli.tar.gz`);
+    assert.equal(hash("sha256", archive), checksum);
+    await first.output("holdfast secret rotate db --function postgres-single-user");
+    await eventually(async () =>
+      /State: +succ/.test(await first.output("holdfast rotation show db")),
+    );
+    assert.equal(await database.logIn(login), "refused");
+    const { url } = served;
+    await client.createSync({ prefix: "shop/prod/", name: "ci", destination, url, credential });
+    await eventually(() => github.values().get("KEY") === "sealed");
+    assert.ok(!existsSync(unpacked));
+  });
+
+  it("is missed by doctor once it is deleted, and still starts a driver", async () => {
+    const bin = machines.pathOf("deleted");
+    mkdirSync(bin);
+    copyFileSync(built.file, join(bin, "holdfast"));
+    const { first } = await region(machine(bin));
+    const laptop = machine();
+    laptop.loadAdminEnv(first);
+    using client = clientOf(first);
+    const login = { engine: "mariadb", host: "127.0.0.1", port: 1, username: "a", password: "b" };
+    await client.createSecret({ name: "db", secretString: JSON.stringify(login) });
+
+    rmSync(join(bin, "holdfast"));
+
+    assert.match(
+      problemsIn((await client.checkHealth({})).findings, "leader/restart"),
+      /^error: .* would not start again\. Its executable \S+ cannot be run \(ENOENT\)/,
+    );
+    const { stdout } = await laptop.run(
+      "holdfast rotation check db --function mariadb-single-user",
+    );
+    assert.match(stdout, /ECONNREFUSED|refused/);
   });
 
   it("restores a backup", async () => {

@@ -312,7 +312,7 @@ function storedWithTeam(version: Version): void {
     await team.holdfast("access revoke company:person/subject@example.com own/");
     const offboarding = team.holdfast("access offboard company:person/approved@example.com");
     // The report of 0.4.0's data is incomplete, because its standby and its database are gone.
-    if (version === "0.3.0") await offboarding;
+    if (version === "0.3.0") await assert.rejects(offboarding, { code: 4 });
     else await assert.rejects(offboarding, /Incomplete.*eu-west-1 is no longer linked/);
     await team.holdfast("access reinstate company:person/left-by-address@example.com");
 

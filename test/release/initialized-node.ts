@@ -24,7 +24,9 @@ export async function startNode(
   env: Readonly<Record<string, string>> = {},
 ): Promise<InitializedNode> {
   const all = ["server", ...args, "--data-dir", directory];
-  const server = new Server(spawn(...commandLine(cli, all), { env }));
+  const server = new Server(
+    spawn(...commandLine(cli, all), { env: { HOLDFAST_DEV: "1", ...env } }),
+  );
   await server.ready().catch(async (error: unknown) => {
     await server.stop();
     throw error;

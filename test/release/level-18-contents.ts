@@ -26,9 +26,11 @@ export async function assertDecrypts(
 /** What both regions have. The administrator's profile provides the address. */
 export async function observeShared(site: Site, tokens: Level18["tokens"], profile = {}) {
   const as = (HOLDFAST_TOKEN: string) => ({ ...profile, HOLDFAST_TOKEN });
-  const removal = site.holdfast("unset -e cafe/prod/ PORT --yes", as(tokens.lead));
+  // By the fixture's clock PORT is new, so protection would allow its removal.
+  const breaking = "set -e cafe/prod/ PORT={{holdfast:./NONE}} --yes --force";
+  const refusal = await site.holdfast(breaking, as(tokens.lead)).catch(String);
   return {
-    isProtected: (await removal.catch(String)).includes("is protected"),
+    isProtected: refusal.includes("is protected"),
     deployed: await site.holdfast("secret get cafe/prod/ --value-only", as(tokens.deploy)),
     grants: await site.json("access grants", profile),
   };

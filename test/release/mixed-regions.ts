@@ -114,7 +114,9 @@ function describeRegions(version: Version, older: string): void {
       assert.ok(await readsIn(primaryRegion));
       await access("grant company:person/dana@example.com write app/");
       await until("she reads in the other region", () => readsIn(replicaRegion));
-      await access("offboard company:person/dana@example.com");
+      // She has read a value, so today's command reports an open checklist with its exit code.
+      const offboarding = access("offboard company:person/dana@example.com");
+      await (older === primaryRegion ? offboarding : assert.rejects(offboarding, { code: 4 }));
 
       for (const region of nodes.keys()) assert.ok(!(await readsIn(region)), region);
     });

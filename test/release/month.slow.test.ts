@@ -186,7 +186,9 @@ describe("a month in a team's life", function () {
   chapter("Lee imports the wrong file, and undoes that after the next rotation", async () => {
     const restore = `holdfast restore --prefix shop/prod/ --at ${new Date().toISOString()} --delete-new`;
     company.write("shop/.env", "PORT=8080\nDEBUG=true\nDATABASE_URL=postgres://localhost/dev\n");
-    await lee("cd shop; holdfast import .env -e prod --existing overwrite --yes");
+    await lee(
+      "cd shop; holdfast import .env -e prod --existing overwrite --yes --override-protection",
+    );
     const removal = "cd shop; holdfast env update prod --remove-include shared/prod/ --yes";
     await lee(removal, /is protected/, 1);
     await lee(`${removal} --override-protection`);
@@ -194,8 +196,8 @@ describe("a month in a team's life", function () {
     await database.untilRotated(admin);
 
     await lee(`${restore} --dry-run --override-protection`, /DATABASE_LOGIN[^]*rotat/);
-    await lee(`${restore} --skip-rotated --yes`, /DEBUG/, 1);
-    await lee(`${restore} --skip-rotated --yes --override-protection`);
+    await lee(`${restore} --yes`, /DEBUG/, 1);
+    await lee(`${restore} --yes --override-protection`);
   });
 
   chapter("the primary region returns, and Otto fails back", async () => {
@@ -218,6 +220,7 @@ describe("a month in a team's life", function () {
     const left = await admin(
       `${offboard} --dry-run -o text`,
       /revoked: none[^]*admin\/postgres#password/,
+      4,
     );
     assert.doesNotMatch(left, /rotation cancel/);
   });
@@ -246,7 +249,7 @@ describe("a month in a team's life", function () {
 
   chapter("the whole fleet restarts, and the lost site returns", async () => {
     await restartFleet(company);
-    await admin(`${offboard} --dry-run --strict`, /The list is incomplete/, 1);
+    await admin(`${offboard} --dry-run`, /The list is incomplete/, 1);
 
     await company.start(us);
     await admin("holdfast cluster wait");
@@ -254,15 +257,15 @@ describe("a month in a team's life", function () {
   });
 
   chapter("an administrator works through Pat's checklist", async () => {
-    const checklist = `${offboard} --dry-run --strict`;
-    const report = await admin(checklist, /has ended in[^]*^admin\/postgres@/m, 1);
+    const checklist = `${offboard} --dry-run`;
+    const report = await admin(checklist, /has ended in[^]*^admin\/postgres@/m, 4);
     assert.match(
       report,
       /Replaced here.*shop\/prod\/ \(protected\)\n(?:.+\n)*shop\/prod\/MAPS_KEY@/,
     );
     assert.match(report, /Retired by Holdfast.*\n(?:.+\n)*# shop\/prod\/DATABASE_LOGIN/);
 
-    await admin(`${checklist} --accept shop/prod/ --accept shared/prod/`, /Still in use: admin/, 1);
+    await admin(`${checklist} --accept shop/prod/ --accept shared/prod/`, /Still in use: admin/, 4);
     const password = "second-4c7e19ab";
     await (
       await database.sql(`ALTER ROLE ${database.server.superuser.username} PASSWORD '${password}'`)
@@ -272,7 +275,7 @@ describe("a month in a team's life", function () {
       JSON.stringify({ ...database.server.place, ...database.server.superuser, password }),
     );
     await admin("holdfast secret put admin/postgres --value-stdin < root.json");
-    await admin(checklist, /Replaced here.*admin\//, 1);
+    await admin(checklist, /Replaced here.*admin\//, 4);
 
     company.write("accepted.txt", report.match(/^[\w/]+@.*\n/gm)?.join("") ?? "");
     await admin(`${checklist} --accept-file accepted.txt`, /^0 open, .* accepted by /m);
@@ -288,10 +291,14 @@ describe("a month in a team's life", function () {
     await lee("holdfast retire mail --yes", /own/, 1);
     await admin("holdfast access grant company:group/leads own mail/");
     await signInAgain("lee");
-    await lee("holdfast retire mail --dry-run", /mail\/prod\/ \(last read[^]*user\/mail/);
-    await lee("holdfast retire mail --yes", /Retired mail\//);
+    await lee(
+      "holdfast retire mail --dry-run --override-protection",
+      /mail\/prod\/ \(last read[^]*user\/mail/,
+    );
+    await lee("holdfast retire mail --yes --override-protection", /Retired mail\//);
     services.splice(services.indexOf("mail"), 1);
 
+    await admin("holdfast retire mail --purge --yes");
     await admin("holdfast env create mail/prod/ --yes");
     await admin("holdfast set -e mail/prod/ SMTP_PASSWORD=of-another-team");
     await mail("holdfast secret get mail/prod/SMTP_PASSWORD", /Access denied/, 1);

@@ -69,7 +69,7 @@ describe("a region on release 0.8.0", function () {
     const { members } = await client.status();
     assert.deepEqual(
       members.map(({ featureLevel }) => featureLevel),
-      [19, 19, 19],
+      [20, 20, 19],
     );
   });
 

@@ -22,7 +22,11 @@ export async function declareReferences(project: Project): Promise<void> {
     ([, line = ""]) => line,
   );
   assert.notDeepEqual(advised, []);
-  for (const line of new Set(advised)) await outputOf(project, [...line.split(" "), "--yes"]);
+  // A protected environment would ignore the personal overrides, which the old release applied.
+  for (const line of new Set(advised)) {
+    const flags = line.startsWith("env create") ? ["--yes", "--no-protect"] : ["--yes"];
+    await outputOf(project, [...line.split(" "), ...flags]);
+  }
 }
 
 /** What a program gets from `run`, `get`, `list` and `export` in each environment. */

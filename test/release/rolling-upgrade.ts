@@ -179,10 +179,11 @@ function upgradeFrom(version: Version): void {
     for (const command of ["doctor", "status"]) {
       const environment = fleet.environment(replicaRegion);
       const { exitCode, stdout } = await runHoldfast([command, "-o", "json"], { environment });
-      const { Findings } = JSON.parse(stdout) as { Findings: unknown };
+      const { Findings } = JSON.parse(stdout) as { Findings: Record<string, string>[] };
 
-      assert.equal(exitCode, 0);
-      assert.match(JSON.stringify(Findings), /"backups","Status":"warning"/);
+      const errors = Findings.filter(({ Status }) => Status === "error").map(({ Check }) => Check);
+      assert.deepEqual(errors, ["backups"]);
+      assert.equal(exitCode, command === "doctor" ? 1 : 0, stdout);
     }
   });
 
@@ -235,7 +236,8 @@ function upgradeFrom(version: Version): void {
     }
     const [token = ""] = readFileSync(join(first, "join-tokens"), "utf8").split("\n");
 
-    await using _upgraded = await startNode(current.cli, first, init);
+    // Its key is in its data directory, and its command line has no flag for that.
+    await using _upgraded = await startNode(current.cli, first, init, { HOLDFAST_DEV: "0" });
     assertIncludes(await runCli(current.cli, whoami, session), identity);
     await using _joined = await startNode(current.cli, second, [
       "join",

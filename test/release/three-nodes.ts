@@ -52,7 +52,7 @@ export class ThreeNodes implements AsyncDisposable {
 
   start(index: number, cli: string, token?: string): Server {
     const args = ["server", ...this.argumentsOf(index, token)];
-    const server = new Server(spawn(...commandLine(cli, args), { env: {} }));
+    const server = new Server(spawn(...commandLine(cli, args), { env: { HOLDFAST_DEV: "1" } }));
     this.#servers.set(index, server);
     return server;
   }

@@ -101,9 +101,13 @@ export class JobLog {
       if (name === undefined) this.text += `${this.hide(line)}\n`;
       else if (name !== "add-mask") this.commands.push(line);
       else {
-        this.masks.add(
-          argument.replaceAll("%0D", "\r").replaceAll("%0A", "\n").replaceAll("%25", "%"),
-        );
+        const mask = argument
+          .replaceAll("%0D", "\r")
+          .replaceAll("%0A", "\n")
+          .replaceAll("%25", "%");
+        // The runner also masks each line of a mask (actions/runner, AddMaskCommandExtension).
+        const lines = mask.split(/[\r\n]/).map((each) => each.trim());
+        for (const each of [mask, ...lines].filter(Boolean)) this.masks.add(each);
       }
     }
     return this;

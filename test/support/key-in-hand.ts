@@ -8,12 +8,12 @@ import { SetTimers } from "./set-timers.ts";
 export function keyInHand(
   unsealKey: SecretKey | undefined,
   timers = new SetTimers(),
-): Pick<KeyringServiceDeps, "sources" | "later" | "onTrouble" | "onFatal"> {
+): Pick<KeyringServiceDeps, "sources" | "later" | "onTrouble" | "onJobError"> {
   return {
     sources: unsealKey === undefined ? [] : [sourceOf(unsealKey)],
     later: timers.later,
     onTrouble: () => undefined,
-    onFatal: (error) => {
+    onJobError: (error) => {
       throw error;
     },
   };

@@ -72,13 +72,14 @@ export class Machine implements AsyncDisposable {
       HOME: home,
       PATH: [bin, dirname(process.execPath), "/usr/bin", "/bin"].join(":"),
       AWS_EC2_METADATA_DISABLED: "true",
+      HOLDFAST_DEV: "1",
     };
   }
 
   /** Starts a command line that keeps running. */
   start(line: string): Server {
     const server = new Server(
-      spawn("sh", ["-c", `exec ${line}`], { ...this.#options, stdio: "pipe" }),
+      spawn("sh", ["-c", `exec ${this.#localize(line)}`], { ...this.#options, stdio: "pipe" }),
     );
     this.#servers.push(server);
     return server;
@@ -88,7 +89,7 @@ export class Machine implements AsyncDisposable {
     return new Promise((resolve) => {
       execFile(
         "sh",
-        ["-c", line],
+        ["-c", this.#localize(line)],
         { ...this.#options, timeout: hangMs },
         (error, stdout, stderr) => {
           resolve({ code: error === null ? 0 : Number(error.code ?? -1), stdout, stderr });
@@ -104,8 +105,14 @@ export class Machine implements AsyncDisposable {
     return stdout;
   }
 
+  /** This stands for the manual's /etc/holdfast/keys. With HOLDFAST_DEV, it is the data's. */
+  get keyFolder(): string {
+    return this.environment["HOLDFAST_DEV"] ? this.dataDir : join(this.home, "keys");
+  }
+
   read(name: string): string {
-    return readFileSync(join(this.dataDir, name), "utf8");
+    const isOfKeys = ["unseal.key", "admin.env", "join-tokens"].includes(name);
+    return readFileSync(join(isOfKeys ? this.keyFolder : this.dataDir, name), "utf8");
   }
 
   /** As `. DIR/admin.env` does. */
@@ -115,6 +122,10 @@ export class Machine implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#servers.map((server) => server.stop("SIGKILL")));
+  }
+
+  #localize(line: string): string {
+    return line.replaceAll("/etc/holdfast/keys", this.keyFolder);
   }
 
   get #options() {

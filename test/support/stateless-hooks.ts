@@ -8,6 +8,7 @@ import { watchAccess } from "../../src/features/grants/watch-access.ts";
 import { proposalEvents } from "../../src/features/proposals/events.ts";
 import { laggingRegions } from "../../src/features/replication/monitoring/health.ts";
 import { rotationConditions } from "../../src/features/rotation/health.ts";
+import { foreseeProblem } from "../../src/features/syncs/read-copies.ts";
 import * as syncs from "../../src/features/syncs/reports.ts";
 import { findActionEvents } from "../../src/features/webhooks/action-events.ts";
 import { findStoredExpiries } from "../../src/features/webhooks/expiries.ts";
@@ -33,5 +34,5 @@ export const statelessHooks: Hooks = {
   ],
   watchAccess,
   findSilenced,
-  isSyncStopped: syncs.isSyncStopped,
+  syncs: { isStopped: syncs.isSyncStopped, findProblem: foreseeProblem },
 };

@@ -67,7 +67,9 @@ describe("the runbooks for backups and recovery", function () {
     assert.ok(command !== undefined, String(pattern));
     commands = commands.filter((each) => each !== command);
     const at = machine(command.host);
-    const line = edit(command.line).replaceAll("/var/lib/holdfast", at.dataDir);
+    const line = edit(command.line)
+      .replaceAll("/var/lib/holdfast", at.dataDir)
+      .replace("--unseal-file /etc/holdfast/keys/", "--unseal-file ");
     if (line.startsWith("holdfast server ")) return serve(command.host, line);
     if (line.startsWith(". ")) at.loadAdminEnv();
     return at.output(line);

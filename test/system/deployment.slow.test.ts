@@ -1,7 +1,8 @@
 // The commands of docs/operate/deployment.md, run from the installed package by an ordinary user.
 // Loopback addresses stand in for the machines, and a folder of each for its /var/lib/holdfast.
+// One folder stands in for the share /mnt/backups.
 import assert from "node:assert/strict";
-import { chmodSync, readFileSync, statSync } from "node:fs";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { nodeOptionsFor } from "../../src/contract/local/node-options.ts";
@@ -9,6 +10,7 @@ import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { installedFromTarball, type InstalledPackage } from "../support/installed-package.ts";
 import { Machine, type Server } from "../support/server-machine.ts";
+import { assertNothingToSteal } from "../support/stolen-volumes.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { sdkFor } from "./sdk-client.ts";
 import { eventually } from "../support/waiting.ts";
@@ -22,10 +24,14 @@ describe("docs/operate/deployment.md", function () {
   const machines = new Map<string, Machine>();
   const running = new Map<string, { readonly line: string; readonly server: Server }>();
 
+  const backups = () => join(folder.path, "backups");
+
   before(async () => {
     installed = await installedFromTarball();
     folder = await temporaryFolder();
     chmodSync(folder.path, 0o755);
+    mkdirSync(backups());
+    chmodSync(backups(), 0o777);
     const page = readFileSync(join(installed.folder, "docs/operate/deployment.md"), "utf8");
     commands = [
       ...page.replaceAll("10.0.0.", "127.0.0.").matchAll(/^ *127\.0\.0\.(\d+)\$ (.*)$/gm),
@@ -39,6 +45,7 @@ describe("docs/operate/deployment.md", function () {
 
   function machine(host: string): Machine {
     const found = machines.get(host) ?? new Machine(join(folder.path, host), installed.bin);
+    delete found.environment["HOLDFAST_DEV"];
     machines.set(host, found);
     return found;
   }
@@ -49,7 +56,9 @@ describe("docs/operate/deployment.md", function () {
     assert.ok(command !== undefined);
     assert.match(command.line, expected);
     const at = machine(command.host);
-    const line = command.line.replaceAll("/var/lib/holdfast", at.dataDir);
+    const line = command.line
+      .replaceAll("/var/lib/holdfast", at.dataDir)
+      .replace("/mnt/backups", backups());
     Object.assign(at.environment, variables);
     if (line.startsWith("holdfast server ")) return serve(command.host, line);
     if (!/^(\.|export) /.test(line)) return at.output(line);
@@ -98,11 +107,11 @@ describe("docs/operate/deployment.md", function () {
 
     assert.match(await next(/cluster members/), /us-east-1-n3 .* voter/);
     assert.deepEqual(rest, [""]);
-    assert.match(printed, /does not protect against anyone who can read this whole directory/);
+    assert.match(printed, /The unseal key is \S+keys\/unseal\.key\. Keep a copy/);
     assert.doesNotMatch(printed, /hf[jt]_/);
     assert.equal(machine("12").read("unseal.key"), machine("11").read("unseal.key"));
-    for (const name of ["admin.env", "join-tokens", "unseal.key", "tls/peer.pem"]) {
-      const { mode, uid } = statSync(join(machine("11").dataDir, name));
+    for (const name of ["admin.env", "join-tokens", "unseal.key", "../holdfast/tls/peer.pem"]) {
+      const { mode, uid } = statSync(join(machine("11").keyFolder, name));
       assert.equal(mode & 0o777, 0o600, name);
       assert.notEqual(uid, 0);
     }
@@ -133,6 +142,20 @@ describe("docs/operate/deployment.md", function () {
       "two",
     );
     sdk.destroy();
+  });
+
+  it("leaves no value and no credential to a thief of the data and the backups", async () => {
+    const first = machine("11");
+    const value = "a-value-that-no-thief-may-find";
+    await first.output(`printf ${value} | holdfast secret create sought --value-stdin`);
+    await first.output(`holdfast backup create ${join(backups(), "manual.hfb")}`);
+
+    assertNothingToSteal([...["11", "12", "13"].map((host) => machine(host).dataDir), backups()], {
+      key: first.read("unseal.key"),
+      admin: first.environment,
+      secrets: [value, ...first.read("join-tokens").split(/@.*\n/).filter(Boolean)],
+    });
+    assert.match(await first.output("holdfast doctor"), /^ok +key-storage +No member/m);
   });
 
   it("restarts a killed leader, and a node that joined, with the same command lines", async () => {
@@ -185,5 +208,32 @@ describe("docs/operate/deployment.md", function () {
     assert.match(stderr, /^[^\n]* seems to have lost its data: run "holdfast cluster add[^\n]*\n$/);
     assert.equal(code, 78);
     assert.equal(await machine("11").output("ls holdfast"), "");
+  });
+
+  it("founds no region after every data directory is lost, and prints the restore", async () => {
+    const { line = "" } = running.get("11") ?? {};
+    // The next scheduled backup is hours away, so the remaining nodes get a shorter interval.
+    const earlier = readdirSync(backups());
+    for (const host of ["12", "14"]) await running.get(host)?.server.stop();
+    await Promise.all(
+      ["12", "14"].map((host) => serve(host, `${running.get(host)?.line} --backup-every 1s`)),
+    );
+    const isNew = (name: string) => /_us-east-1_.*hfb$/.test(name) && !earlier.includes(name);
+    await eventually(() => readdirSync(backups()).some(isNew));
+    for (const { server } of running.values()) await server.stop("SIGKILL");
+    for (const each of machines.values()) await each.output("rm -rf holdfast");
+
+    const { code, stderr } = await machine("11").run(line);
+
+    assert.equal(code, 78);
+    const [, restore = ""] =
+      /"(holdfast server restore [^"]+)"/.exec(stderr) ?? assert.fail(stderr);
+    await serve("11", restore);
+    machine("11").loadAdminEnv();
+    const values = ["app/password", "by-sdk", "by-client"].map((name) =>
+      machine("11").output(`holdfast secret get ${name} --value-only`),
+    );
+    assert.deepEqual(await Promise.all(values), ["s3cret", "one", "two"]);
+    assert.match(await machine("11").output("ls keys"), /^admin\.env\.before-/m);
   });
 });

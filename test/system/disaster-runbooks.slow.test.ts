@@ -136,7 +136,7 @@ describe("the disaster runbooks, under an unchanged boto3 program", () => {
     const invitation = (await america.output("holdfast region invite")).trim();
     await europe.output(`holdfast region join ${invitation}`);
     await america.output("holdfast region identities share eu-west-1");
-    await europe.output("holdfast region identities follow us-east-1");
+    await europe.output("holdfast region identities follow us-east-1 --yes");
     europe.environment["HOLDFAST_TOKEN"] = america.environment["HOLDFAST_TOKEN"] ?? "";
     await america.output("holdfast region protect --to eu-west-1");
     const succeeds = async (on: Machine, line: string) => (await on.run(line)).code === 0;
@@ -153,6 +153,7 @@ describe("the disaster runbooks, under an unchanged boto3 program", () => {
       const on = machines[prompt] ?? assert.fail(prompt);
       const line = written
         .replaceAll("/var/lib/holdfast", on.dataDir)
+        .replace("--unseal-file /etc/holdfast/keys/", "--unseal-file ")
         .replace(`--advertise ${prompt}`, "")
         .replace("s3://backups/eu-west-1/", "region.hfb");
       if (line.startsWith("holdfast server ")) return (await on.start(line).ready()).output;
@@ -278,7 +279,7 @@ describe("the disaster runbooks, under an unchanged boto3 program", () => {
     repoint(first);
     await untilLoggedIn();
 
-    assert.match(await next(/cluster exposed/), /access-key .*user\/app[^]*secret\W+root/);
+    assert.match(await next(/cluster exposed/, 1), /access-key .*user\/app[^]*secret\W+root/);
     for (const on of [first, europe]) {
       const tokens = [colleague, suspect, america.environment["HOLDFAST_TOKEN"]];
       const allowed = await Promise.all(tokens.map((token) => mayRead(on, token)));

@@ -61,7 +61,8 @@ describe("a region and its standby behind HAProxy", function () {
         ...(region ? ["init", "--region", region] : ["join", joinTokens[node - 12] ?? ""]),
         ...["--advertise", ownHost(node), "--host-name", ownHost(balancer)],
       ];
-      const options = { env: { HOLDFAST_DATA_DIR: fileOf(node, "") }, detached: true };
+      const env = { HOLDFAST_DATA_DIR: fileOf(node, ""), HOLDFAST_DEV: "1" };
+      const options = { env, detached: true };
       const child = spawn(process.execPath, [holdfastProgram, "server", ...words], options);
       const server = new Server(child);
       nodes.set(node, server);
@@ -284,6 +285,7 @@ describe("a region and its standby behind HAProxy", function () {
     const nameOf = (at: number): string => `bulk/${Math.floor(at / 50)}/KEY_${at % 50}`;
     const variables = Array.from({ length: 50 }, (_, at) => `KEY_${at}=first`).join(" ");
     for (let at = 0; at < movedSecrets; at += 50) {
+      await output(operator(us, `env create bulk/${at / 50}/`));
       await output(operator(us, `set -e bulk/${at / 50}/ ${variables}`));
     }
     const example = await startPythonExample();

@@ -22,7 +22,7 @@ async function follow(machine: Machine, lines: readonly string[], before = ":") 
   const outputs: string[] = [];
   for (const line of lines) {
     const { code, stdout, stderr } = await machine.run(`${before}; ${line}`);
-    assert.equal(code, Number(line.endsWith("exits with 1")), line + stdout + stderr);
+    assert.equal(code, Number(/exits with (\d)$/.exec(line)?.[1] ?? 0), line + stdout + stderr);
     outputs.push(stdout);
   }
   return outputs.join("");
@@ -91,6 +91,7 @@ describe("the incident runbooks", () => {
     const [backup = "", restore = "", source = "", ...rest] = theft;
     await follow(first, [backup], "cp holdfast/unseal.key old.key");
     await server.stop();
+    delete first.environment["HOLDFAST_DEV"];
     await first.start(restore).ready();
     assert.match(await follow(first, rest, source), /secret\W+prod\/stripe/);
     const readers = "holdfast secret readers prod/stripe -o text";

@@ -14,6 +14,7 @@ import { programIn, requireSops } from "../features/encryption/programs.ts";
 import { allow, deny } from "../features/replication/protected-fleet.ts";
 import type { Machine } from "../support/server-machine.ts";
 import { eventually } from "../support/waiting.ts";
+import { isSigned, WebhookReceiver } from "../support/webhook-receiver.ts";
 import { commandsOf } from "./runbook-commands.ts";
 import { clientOf, useMachines } from "./server-machines.ts";
 
@@ -74,6 +75,15 @@ async function follow(
   let token = "";
   for (const [prompt, line] of commands) {
     const on = machines[prompt] ?? assert.fail(prompt);
+    if (line.startsWith("holdfast server init")) {
+      // The machine's variables give its address, and its files stay in its own folder.
+      const local = line.replace(/ --advertise \S+/, "").replace(/ \/(?!etc)\S+\//g, " ");
+      delete on.environment["HOLDFAST_DEV"];
+      await on.output("mkdir -p backups");
+      await on.start(local).ready();
+      on.loadAdminEnv();
+      continue;
+    }
     const { code, stdout, stderr } = await on.run(line.replace("TOKEN", token));
     assert.equal(code, 0, `${line}: ${stdout}${stderr}`);
     token = /hfr_\S+/.exec(stdout)?.[0] ?? token;
@@ -83,18 +93,66 @@ async function follow(
 describe("a primary region that is lost permanently", () => {
   const { machine, pathOf } = useMachines();
 
-  async function startRegion(region: string) {
+  async function startRegion(region: string, command = "holdfast server init") {
     const on = machine();
-    const server = await on.start(`holdfast server init --region ${region}`).ready();
+    const server = await on.start(`${command} --region ${region} --backup-to backups`).ready();
     on.loadAdminEnv();
     return [on, server] as const;
   }
+
+  it("leaves a survivor that announces an override of protection once, and takes backups", async () => {
+    await using receiver = await WebhookReceiver.start();
+    // Only a node for development may call a receiver on loopback without TLS.
+    const dev = "holdfast server dev --backup-every 2s";
+    const [america, americaServer] = await startRegion(first, dev);
+    const [europe] = await startRegion(second, dev);
+    const invitation = await america.output("holdfast region invite --standby");
+    await europe.output(`holdfast region join ${invitation.trim()} --yes`);
+    Object.assign(europe.environment, { HOLDFAST_TOKEN: america.environment["HOLDFAST_TOKEN"] });
+    using primary = clientOf(america);
+    using standby = clientOf(europe);
+    const eventTypes = ["protection.overridden", "token.created"];
+    const { signingKey } = await primary.createWebhook({
+      name: "security",
+      url: receiver.url,
+      eventTypes,
+    });
+    await america.output(
+      "holdfast env create shop/prod/ && holdfast set -e shop/prod/ KEY=first --yes",
+    );
+    // Removing a variable that was only just added would need no override.
+    await america.output("holdfast set -e shop/prod/ KEY=second --yes");
+    await eventually(async () => {
+      const [link] = (await primary.listRegions({})).regions;
+      return link?.owed === 0 && (await standby.listWebhooks()).webhooks.length === 1;
+    });
+
+    await americaServer.stop("SIGKILL");
+    await follow(["failover.md", "Fail over"], { [second]: europe });
+    await europe.output("holdfast unset -e shop/prod/ KEY --yes --override-protection");
+    const overriddenAt = Date.now();
+    // Actions are announced in order, so a repeated override would arrive before this one.
+    await europe.output("holdfast token create marker -e shop/prod/");
+    await receiver.next("token.created");
+
+    const overrides = receiver.deliveries.filter(({ body }) =>
+      body.includes("protection.overridden"),
+    );
+    assert.deepEqual(
+      overrides.map((each) => isSigned(each, signingKey)),
+      [true],
+    );
+    await eventually(async () => {
+      const { backup } = await standby.status();
+      return Number(backup?.lastVerifiedAt) > overriddenAt;
+    });
+  });
 
   it("changes no client, even when the survivor is lost after it has got a new standby", async function () {
     const sops = requireSops(this);
     const [america, americaServer] = await startRegion(first);
     const [europe, europeServer] = await startRegion(second);
-    const [asia] = await startRegion(third);
+    const asia = machine();
     const { HOLDFAST_TOKEN } = america.environment;
     const invitation = await america.output("holdfast region invite --standby");
     await europe.output(`holdfast region join ${invitation.trim()} --yes`);
@@ -146,7 +204,8 @@ describe("a primary region that is lost permanently", () => {
     await americaServer.stop("SIGKILL");
     await follow(["failover.md", "Fail over"], { [second]: europe });
     await createSecrets(europe, "during");
-    await follow(["failover.md", "Replace a lost region"], { [second]: europe, [third]: asia });
+    const machines = { [second]: europe, [third]: asia, "10.0.0.31": asia };
+    await follow(["failover.md", "Replace a lost region"], machines);
     Object.assign(asia.environment, { HOLDFAST_TOKEN });
     await createSecrets(europe, "after");
     await europe.output("holdfast key create --alias alias/late");

@@ -163,15 +163,18 @@ describe("server restore --new-keys", () => {
     const audit = await restored.run(`holdfast audit verify ${first.dataDir}/audit holdfast/audit`);
     assert.match(audit.stdout, /Verdict: incomplete\n/);
     assert.equal(audit.stderr.match(/signed by the replaced key/g)?.length, 1);
-    const exposed = await restored.run("holdfast cluster exposed --fail-if-any");
+    const exposed = await restored.run("holdfast cluster exposed");
     assert.match(exposed.stdout, /access-key .*user\/admin .*token .*secret\W+kept/s);
     assert.equal(exposed.code, 1);
 
     await link(restored, other);
     await restored.output("printf third | holdfast secret put kept --value-stdin");
     await hasValue(other, "third");
-    assert.doesNotMatch(await restored.output("holdfast cluster exposed -o text"), /kept/);
-    assert.match(await restored.output("holdfast cluster exposed"), /# Replaced here.*\nkept@/);
+    assert.doesNotMatch((await restored.run("holdfast cluster exposed -o text")).stdout, /kept/);
+    assert.match(
+      (await restored.run("holdfast cluster exposed")).stdout,
+      /# Replaced here.*\nkept@/,
+    );
     assert.notEqual(restored.read("tls/ca.pem"), removed.read("tls/ca.pem"));
     assert.equal(await responseTo(removed, restored, 7402, preface), "");
     for (const each of [restored, other]) {
@@ -240,6 +243,18 @@ describe("server restore --new-keys", () => {
     restored.loadAdminEnv();
     await hasValue(restored, "s3cret");
     await fails(restored, restore.replace(" --new-keys", ""), /never overwrites data/);
+  });
+
+  it("creates the folder for the new shares", async () => {
+    const { first, server } = await region();
+    const { location } = await backupOf(first);
+    await server.stop();
+    const restored = machine();
+    const restore = `holdfast server restore ${location} --unseal-file ${first.dataDir}/unseal.key`;
+
+    await restored.start(`${restore} --new-keys --shares 3 --admin-dir new/admin`).ready();
+
+    assert.match(await restored.output("ls new/admin"), /^unseal-shares$/m);
   });
 
   it("goes from each kind of seal to another", async () => {

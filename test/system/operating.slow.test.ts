@@ -57,13 +57,11 @@ describe("the operator's view of a region", () => {
 
   const configOf = (nodeId: string): string => nodePlaces(region.home, regionName, nodeId).config;
 
-  it("passes the doctor but for its backups, which fail --strict", async () => {
+  it("passes the doctor, because the local cluster needs no backups", async () => {
     const [exitCode, problems] = await doctor("--config", configOf(second));
 
     assert.equal(exitCode, 0, problems);
-    assert.match(problems, /backups warning No backups are scheduled/);
-    assert.doesNotMatch(problems, /skipped|ports|quorum/);
-    assert.equal((await doctor("--strict"))[0], 1);
+    assert.doesNotMatch(problems, /skipped|ports|quorum|backups/);
   });
 
   it("shows a sealed member, and waits until it is unsealed", async () => {

@@ -60,7 +60,7 @@ describe("a boto3 program with only a service account token", function () {
 
   async function start(region: Region): Promise<void> {
     const words = ["server", "init", "--region", region, "--advertise", hosts[region]];
-    const more = ["--host-name", "127.0.0.1", "--data-dir", join(home, region)];
+    const more = ["--dev", "--host-name", "127.0.0.1", "--data-dir", join(home, region)];
     const server = new Server(
       spawn(process.execPath, [holdfastProgram, ...words, ...more], { env: {} }),
     );

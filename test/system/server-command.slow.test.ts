@@ -114,7 +114,7 @@ describe("holdfast server", () => {
   it("prints both join commands on a terminal", async () => {
     const first = machine();
 
-    const server = await first.start(`script -qefc '${init}' /dev/null`).printed(/rekey/);
+    const server = await first.start(`script -qefc '${init}' /dev/null`).printed(/without it/);
 
     for (const token of tokensOf(first)) {
       assert.ok(
@@ -122,6 +122,65 @@ describe("holdfast server", () => {
         server.output,
       );
     }
+  });
+
+  it("asks on a terminal where the key and the backups go, and remembers that", async () => {
+    const first = machine();
+    delete first.environment["HOLDFAST_DEV"];
+    await fails(first, init, /needs an unseal key.*"holdfast server init --region eu-west-1 /);
+
+    const server = await first.start(`script -qefc '${init}' /dev/null`).printed(/unseal key \[/);
+    server.child.stdin?.write("~/keys/unseal.key\n");
+    await server.printed(/for backups/);
+    server.child.stdin?.write("none\n");
+    await server.printed(/without it/);
+
+    first.loadAdminEnv();
+    assert.match(await first.output("holdfast doctor"), /^ok +backups +No backups are scheduled/m);
+    const second = machine();
+    delete second.environment["HOLDFAST_DEV"];
+    const line = `holdfast server join ${tokensOf(first)[0] ?? ""}`;
+    await fails(second, line, /outside its data directory.*--key-file/);
+    await fails(second, `${line} --key-file holdfast/key`, /outside its data directory/);
+    assert.ok(
+      server.output.includes(`${line} --data-dir ${first.dataDir} --key-file ${first.keyFolder}/`),
+    );
+    await second.output(`umask 077; echo ${"ab".repeat(32)} > stale.key`);
+    await fails(second, `${line} --key-file stale.key`, /not the region's unseal key/);
+    await second.start(`${line} --key-file keys/unseal.key`).ready();
+    assert.equal(second.read("unseal.key"), first.read("unseal.key"));
+    assert.match(second.read("config.json"), /"noBackups": true/);
+  });
+
+  it("prefers another seal to the key file that a variable names", async () => {
+    const first = machine();
+    first.environment["HOLDFAST_KEY_FILE"] = "unused.key";
+    await first.output("umask 077; echo a rather long passphrase > phrase");
+
+    await first.start(`${init} --passphrase-file phrase`).ready();
+
+    assert.doesNotMatch(await first.output("ls"), /unused/);
+  });
+
+  it("moves its key out of the data directory while it serves", async () => {
+    const { first, server } = await region("--no-backups");
+    await server.stop();
+    delete first.environment["HOLDFAST_DEV"];
+    const running = await first.start(init).ready();
+    const before = await first.run("holdfast doctor");
+    const [remedy = ""] = /holdfast cluster move-keys .*/.exec(before.stdout) ?? [];
+
+    await first.output(remedy);
+
+    assert.equal(before.code, 1);
+    assert.match(await first.output("holdfast doctor"), /^ok +key-storage/m);
+    assert.equal(await first.output("ls holdfast"), "audit\nconfig.json\ndata\ntls\n");
+    await first.output("holdfast seal --data-dir holdfast && holdfast unseal --data-dir holdfast");
+    const { second } = await joined(first);
+    assert.equal(await read(second), "s3cret");
+    await running.stop();
+    await first.start(init).ready();
+    assert.equal(await read(first), "s3cret");
   });
 
   it("renews certificates under load, and after they expired while the region was down", async () => {
@@ -264,6 +323,11 @@ describe("holdfast server", () => {
     const restarted = await first.start(`${init} --passphrase-file ${file}`).ready();
 
     assert.equal(await read(first), "s3cret");
+    await first.output(
+      `echo 'another long passphrase' > next && holdfast rekey --data-dir holdfast --file ${file} --passphrase-file next --yes`,
+    );
+    const { code, stdout } = await first.run("holdfast doctor");
+    assert.match(`${code}\n${stdout}`, /^1$[^]*^error +node .* the current passphrase/m);
     await restarted.stop();
     await first.start(`${init} --passphrase-file removed`).printed(/holdfast unseal --data-dir/);
   });

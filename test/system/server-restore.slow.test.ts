@@ -66,7 +66,8 @@ describe("the backup of a lost region", () => {
     await other.output("holdfast region failover --to us-east-1 --yes");
     await survivor.putSecretValue({ secretId: "replicated", secretString: "mistake" });
 
-    await other.output(`${restore} replicated && ${restore} moved`);
+    assert.match((await other.run(`${restore} moved`)).stderr, /no Deny that names eu-west-1/);
+    await other.output(`${restore} replicated && ${restore} moved --force`);
     await survivor.setStandIn({ region: "eu-west-1", enabled: true });
     await other.output(`${restore} stood-in`);
 

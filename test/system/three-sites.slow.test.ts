@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { fork, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import pg from "pg";
@@ -61,7 +61,8 @@ describe("a region over three sites", function () {
     const words = typedAt(site, "server")
       .replace(/"\$TOKEN\w*"/, token)
       .replace("/var/lib/holdfast", join(home, site))
-      .replace(/s3:\S+/, join(home, "archive"))
+      .replace("/etc/holdfast/keys", join(home, `${site}-keys`))
+      .replaceAll(/s3:\S+/g, join(home, "archive"))
       .split(" ");
     if (at >= 0) {
       words.push("--listen", ownHost(21 + at));
@@ -116,12 +117,13 @@ describe("a region over three sites", function () {
     [home, { command }] = [folder.path, await installedFromTarball()];
     network.pids = () => nodes.slice(0, 3).map(({ child }) => child.pid);
     network.place(distances.global);
+    mkdirSync(join(home, "archive"));
     await start("virginia");
-    const tokens = readFileSync(join(home, "virginia/join-tokens"), "utf8").split("\n");
+    const tokens = readFileSync(join(home, "virginia-keys/join-tokens"), "utf8").split("\n");
     await start("ohio", tokens[0]);
     await start("oregon", tokens[1]);
     const HOLDFAST_ENDPOINT = [11, 12, 13].map((last) => `${ownHost(last)}:7400`).join();
-    environment = { ...readEnvFile(join(home, "virginia/admin.env")), HOLDFAST_ENDPOINT };
+    environment = { ...readEnvFile(join(home, "virginia-keys/admin.env")), HOLDFAST_ENDPOINT };
     admin = new HoldfastClient({ ...optionsFromEnvironment(environment), deadlineMs: hangMs });
     cleanUp.push(() => {
       admin.close();

@@ -91,6 +91,8 @@ spec:
             - {{ $backup.to | default "/var/backups/holdfast" | print "--backup-to=" | quote }}
             - --backup-every={{ $backup.every }}
             - --backup-keep={{ $backup.keep }}
+            {{- else if not (dig "backup" "to" "" .Values.settings) }}
+            - --no-backups
             {{- end }}
             {{- /* After --reuse-values from an older chart, auditArchive is absent. */}}
             {{- if and $backup.enabled $backup.to (dig "auditArchive" true $backup) (not (dig "audit" "archive" "to" "" .Values.settings)) }}
@@ -105,6 +107,9 @@ spec:
             {{- end }}
             {{- with .Values.bootstrap.restoreFrom }}
             - {{ print "--restore-from=" . | quote }}
+            {{- end }}
+            {{- with .Values.bootstrap.replaces }}
+            - {{ print "--replaces=" . | quote }}
             {{- end }}
           env:
             - name: POD_NAME

@@ -1,106 +1,89 @@
 // Asks the server what some changes would do to environments, before a command shows its plan.
-import type { Command } from "commander";
-import type { HoldfastClient } from "../../client/client.ts";
-import { breakMessage } from "../../features/environments/shared/effect.ts";
+import type { HoldfastClient, ReplyFrom, RequestTo } from "../../client/client.ts";
 import { ignoreErrorCodes } from "../../features/environments/shared/read-definitions.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
-import { splitIntoBatches, type Change, type OnProgress } from "../core/batches.ts";
-import { isCallError } from "../core/errors.ts";
-import { Writer, type Accepted } from "./writer.ts";
-
-type Lists = readonly (readonly string[])[];
+import { sendInBatches, type Change, type OnProgress } from "../core/batches.ts";
+import type { BatchOptions } from "./writer.ts";
 
 interface CheckOptions {
   /** Each list of folders counts as an environment, besides those that have a definition. */
-  readonly lists?: Lists;
-  /**
-   * The command fails if these changes would stop an environment from resolving. They are usually
-   * all of its changes, or absent after --force. Any other break only needs the user's consent.
-   */
-  readonly mustResolve?: readonly Change[] | undefined;
+  readonly lists?: readonly (readonly string[])[];
+  /** With --no-protect this is false, and a new production gets no protection. */
+  readonly protect?: boolean | undefined;
+  /** The project file lets `run` set these guarded variables. */
+  readonly allow?: readonly string[] | undefined;
   readonly onProgress?: OnProgress;
 }
 
-export interface Checked extends Pick<Accepted, "mustResolve"> {
-  /** The effect is absent for several batches, and while the server rebuilds its index. */
+export interface Checked {
+  /** The effect is absent if there is no change, and while the server rebuilds its index. */
   readonly effect: BatchEffect | undefined;
   /** These say what was not checked. */
   readonly warnings?: readonly (string | undefined)[];
+  /** The changes define these environments, and protect them because they are production. */
+  readonly protects?: readonly string[];
+  readonly batchOptions?: BatchOptions;
 }
 
-export const notCheckedTogether =
-  "These changes exceed one batch, so their effect on environments is not checked as a whole. Each batch is checked when it is applied.";
+/** The request's field `allowed_variables` holds at most this many names. */
+const maxAllowed = 100;
 
 const notCheckedWithoutIndex =
   "The change is not checked against environments, because the server is rebuilding its index.";
 
 /**
- * Throws what the server would throw for the changes, such as a denial. For the changes of
- * `mustResolve`, that includes `environments_broken`.
+ * Throws what the server would throw for the changes, such as a denial, but no hazard. If they need
+ * several batches, each is checked against the present state, without the others.
  */
 export async function checkChanges(
   client: HoldfastClient,
   changes: readonly Change[],
-  { lists = [], mustResolve, onProgress }: CheckOptions,
-  self: Command,
+  { lists = [], protect = true, allow, onProgress }: CheckOptions = {},
 ): Promise<Checked> {
-  if (changes.length === 0) return { effect: undefined };
-  if (splitIntoBatches(changes).length > 1) {
-    // The server would take a reference to a variable of another batch for a break.
-    await new Writer(client, self).dryRun(changes, onProgress);
-    return { effect: undefined, warnings: [notCheckedTogether] };
-  }
-  const effect = await fetchEffect(client, changes, lists);
-  const isWhole = mustResolve?.length === changes.length;
-  const checked = { effect, mustResolve: isWhole ? lists : undefined };
-  if (effect === undefined) return { ...checked, warnings: [notCheckedWithoutIndex] };
-  const broken = breakMessage(effect);
-  if (mustResolve !== undefined && broken !== undefined) {
-    // The server's error has the type and the request ID, but names only a few environments.
-    await requireResolved(client, mustResolve, lists).catch((error: unknown) => {
-      if (isWhole && isBreak(error)) error.message = broken;
-      throw error;
-    });
-  }
-  return checked;
-}
-
-/** Returns undefined if the server is rebuilding its index. */
-export async function fetchEffect(
-  client: HoldfastClient,
-  changes: readonly Change[],
-  lists: Lists = [],
-): Promise<BatchEffect | undefined> {
   const plainEnvironments = lists.map((folders) => ({ folders }));
-  const dryRun = client.changeSecrets({
-    changes,
+  const batchOptions = {
     plainEnvironments,
-    dryRun: true,
-    withEffect: true,
-  });
-  return (await ignoreErrorCodes(["index_rebuilding"], dryRun))?.effect;
+    protectProduction: protect,
+    allowedVariables: allow?.slice(0, maxAllowed),
+  };
+  const protects: string[] = [];
+  const effects: (BatchEffect | undefined)[] = [];
+  const send = async (request: RequestTo<"ChangeSecrets">) => {
+    const response = await dryRunBatch(client, { ...request, ...batchOptions });
+    effects.push(response.effect);
+    protects.push(...response.protectedEnvironments);
+    return response;
+  };
+  await sendInBatches(send, changes, { dryRun: true, onProgress });
+  const warnings = effects.includes(undefined) ? [notCheckedWithoutIndex] : [];
+  return { effect: mergeEffects(effects), warnings, protects, batchOptions };
 }
 
-export function isBreak(error: unknown): error is Error {
-  return isCallError(error) && error.code === "environments_broken";
-}
-
-/**
- * Throws `environments_broken`, but not for a protected environment, whose breaks need an override
- * instead of --force.
- */
-async function requireResolved(
+/** The response has no effect if the server is rebuilding its index. */
+export async function dryRunBatch(
   client: HoldfastClient,
-  changes: readonly Change[],
-  lists: Lists,
-): Promise<void> {
-  if (changes.length === 0) return;
-  const dryRun = client.changeSecrets({
-    changes,
-    plainEnvironments: lists.map((folders) => ({ folders })),
-    dryRun: true,
-    checkEnvironments: true,
-    overrideProtection: true,
-  });
-  await ignoreErrorCodes(["index_rebuilding"], dryRun);
+  batch: RequestTo<"ChangeSecrets">,
+): Promise<ReplyFrom<"ChangeSecrets">> {
+  const withEffect = client.changeSecrets({ ...batch, dryRun: true, withEffect: true });
+  return (
+    (await ignoreErrorCodes(["index_rebuilding"], withEffect)) ??
+    client.changeSecrets({ ...batch, dryRun: true })
+  );
+}
+
+/** Two batches may reach the same hidden environment, so each count is the greatest one. */
+export function mergeEffects(all: readonly (BatchEffect | undefined)[]): BatchEffect | undefined {
+  const effects = all.filter((each) => each !== undefined);
+  if (effects.length < 2) return effects[0];
+  const counts = effects
+    .flatMap((each) => Object.entries(each).filter(([, count]) => typeof count === "number"))
+    .toSorted(([, one], [, other]) => Number(one) - Number(other));
+  // A new definition is written last, when the secrets of the other batches exist.
+  const environments = effects
+    .flatMap((each) => each.environments)
+    .map((each) =>
+      each.definition === "created" ? { ...each, problems: [], runProblems: [] } : each,
+    );
+  const stranded = effects.find(({ strandedLogins }) => strandedLogins !== undefined);
+  return { ...stranded, ...Object.fromEntries(counts), environments };
 }

@@ -26,7 +26,7 @@ export async function withChosenKeys<Secret extends { readonly suffix: string }>
   const others = secrets.filter((secret) => !isWhole(secret));
   const read = await forEachSecret(others, async (secret) => {
     const value = (await source.read(secret)).secretString ?? "";
-    const variables = originsIn("", { name: secret.suffix, value });
+    const variables = originsIn("", { name: secret.suffix, value, mark: undefined });
     return { secret, all: jsonFields(value) ?? new Map<string, string>(), variables };
   });
   const names = new Set([...wanted].filter((key) => !read.some(({ all }) => all.has(key))));

@@ -1,7 +1,7 @@
 // `holdfast copy`: plans the changes that make one location like another.
-import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Command } from "commander";
 import { jsonObject } from "../../base/json-object.ts";
+import { hazard, type Hazard } from "../../contract/hazards.ts";
 import { folderOf } from "../../contract/references.ts";
 import { UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
@@ -13,8 +13,8 @@ import { forEachSecret, readProblem, userTags, type ListedSecret } from "./read-
 import type { Value } from "../../contract/secret-value.ts";
 import { definitionTag, isMarkedAsDefinition } from "../../contract/environment-definition.ts";
 import { type Pair, pairsOf, live, withoutLeased, currentOf, valueOf, nothingAt } from "./pairs.ts";
-import { markIn } from "../../contract/sensitive.ts";
-import { someOf } from "../../base/text.ts";
+import { markIn, plainTag, toMarkChange } from "../../contract/sensitive.ts";
+import { markAfterWrite } from "../../features/environments/shared/setting-marks.ts";
 import { warnOfSources } from "./copied-sources.ts";
 
 export interface CopyOptions extends ApplyPlanOptions {
@@ -71,9 +71,6 @@ export async function copy(
   if (options.kmsKey !== undefined && chosen.some(({ right }) => right !== undefined)) {
     printWarning("--kms-key applies to new secrets. Those that exist keep their keys.", self);
   }
-  const copied = chosen.filter((_, at) => items[at]?.some(({ change }) => change));
-  if (options.withTags !== true) warnOfLostMarks(copied, self);
-  warnOfLostRotations(copied, self);
   // A copy that still needs the original should be repaired, and a share would only hide that.
   const unshareable = from.isPrefix && from.name !== to.name ? from.name : undefined;
   const output = await applyPlan(to.client, items.flat(), { ...options, unshareable }, self);
@@ -87,32 +84,6 @@ async function isCopiedAlready(from: Location, to: Location, pair: Pair): Promis
   const [source, target] = await Promise.all(reads.map((each) => each.catch(() => undefined)));
   const renamed = source?.secretString?.replaceAll(`"${from.name}`, `"${to.name}`);
   return renamed !== undefined && renamed === target?.secretString;
-}
-
-function warnOfLostRotations(
-  copied: readonly (Pair & { left: ListedSecret })[],
-  self: Command,
-): void {
-  const names = copied
-    .filter(({ left, right }) => left.rotationEnabled === true && right?.rotationEnabled !== true)
-    .map(({ left }) => left.name);
-  if (names.length === 0) return;
-  printWarning(
-    `A rotation is not copied, so the copy of ${someOf(names)} will keep its value. ${quotedCommand("rotation list")} shows the schedules to set up again.`,
-    self,
-  );
-}
-
-/** The mark of a setting is a tag. */
-function warnOfLostMarks(copied: readonly (Pair & { left: ListedSecret })[], self: Command): void {
-  const names = copied
-    .filter(({ left, right }) => markIn(left.tags) && !markIn(right?.tags))
-    .map(({ left }) => left.name);
-  if (names.length === 0) return;
-  printWarning(
-    `Settings become secrets in the copy, so "run" masks them: ${someOf(names)}. To keep them settings, add --with-tags, and also --overwrite if the copies exist.`,
-    self,
-  );
 }
 
 interface Route {
@@ -139,7 +110,13 @@ async function planCopy(
       ? creation(route, source, value)
       : await update(route, { source, target, value });
   if (item?.change === undefined) return item === undefined ? [] : [item];
-  return [{ ...item, warning: item.warning ?? warnOfSources(route, value) }];
+  const found = item.change.versions?.length ? findRotationHazard(source, target) : undefined;
+  return [{ ...item, warning: warnOfSources(route, value), hazard: found }];
+}
+
+function findRotationHazard(source: ListedSecret, target?: ListedSecret): Hazard | undefined {
+  if (target?.rotationEnabled) return hazard("rotated_login_replaced", { name: target.name });
+  return source.rotationEnabled ? hazard("rotation_not_copied", { name: source.name }) : undefined;
 }
 
 function cannot(name: string, detail: string): PlanItem {
@@ -193,14 +170,15 @@ function obstacleTo(
     : `it has another value for ${keys.join(", ")}; use --overwrite`;
 }
 
-/** A definition counts only with its tag. */
+/** Two tags are always copied, because they make a value a definition or a setting. */
 function copiedTags(
   source: ListedSecret,
   { withTags }: CopyOptions,
 ): ListedSecret["tags"] | undefined {
-  if (withTags === true) return userTags(source.tags);
-  if (!isMarkedAsDefinition(source)) return undefined;
-  return userTags(source.tags).filter(({ key }) => key === definitionTag);
+  const tags = userTags(source.tags).filter(
+    ({ key }) => withTags === true || key === definitionTag || key === plainTag,
+  );
+  return tags.length > 0 ? tags : undefined;
 }
 
 function creation(
@@ -226,26 +204,31 @@ function creation(
 }
 
 function overwriting(
-  { name, options }: Route,
+  { name, fields, options }: Route,
   { source, target, value }: Update,
   changed: readonly Difference[],
 ): PlanItem {
   const keys = changed.flatMap(({ Key, Difference }) =>
     Key === undefined ? [] : [Difference === "only right" ? `${Key} (removed)` : Key],
   );
+  // With --key, the target keeps its other keys, which the source's mark does not describe.
+  const [present, copied] = [target, source].map(({ tags }) => markIn(tags));
+  const mark =
+    fields === undefined || present === copied
+      ? copied
+      : fields.keys().reduce((each, key) => markAfterWrite(each, key, undefined), present);
+  const { tags = [], removeTagKeys } = toMarkChange(present, mark);
+  const others = copiedTags(source, options)?.filter(({ key }) => key !== plainTag) ?? [];
   return {
     name,
     action: "update",
     detail: `from ${source.name}${keys.length === 0 ? "" : `: ${keys.join(", ")}`}`,
-    warning:
-      target.rotationEnabled === true
-        ? `${name} is rotated. Its database or service will not accept the copied password.`
-        : undefined,
     change: {
       name,
       action: "update",
       expectedVersionId: currentOf(target) ?? "",
-      tags: copiedTags(source, options),
+      tags: others.length + tags.length > 0 ? [...others, ...tags] : undefined,
+      removeTagKeys,
       versions: [value],
     },
   };

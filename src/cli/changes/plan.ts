@@ -2,6 +2,7 @@
 import type { Command } from "commander";
 import { oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
+import type { Hazard } from "../../contract/hazards.ts";
 import { splitIntoBatches, type Change } from "../core/batches.ts";
 import { UsageError } from "../core/errors.ts";
 import type { PlanOptions } from "../core/input.ts";
@@ -24,6 +25,7 @@ export interface PlanItem {
   readonly detail: string;
   readonly change?: Change;
   readonly warning?: string | undefined;
+  readonly hazard?: Hazard | undefined;
 }
 
 /** Warnings and errors of authorization come before the prompt, and before any change. */
@@ -40,7 +42,7 @@ export async function applyPlan(
       `Nothing was changed: the changes need ${batches} batches, and --atomic allows one`,
     );
   }
-  const checked = await check(client, changes, self);
+  const checked = await check(client, changes);
   const isDryRun = options.dryRun === true;
   const prompts = !isDryRun && options.yes !== true && batches > 0;
   const warnings = [...(checked.warnings ?? []), ...items.map(({ warning }) => warning)];
@@ -49,6 +51,7 @@ export async function applyPlan(
     {
       ...checked,
       warnings,
+      hazards: items.flatMap(({ hazard }) => hazard ?? []),
       changed: changes,
       lines: planLines(items),
       summary: summary("Would change", changes, batches),
@@ -80,16 +83,12 @@ export async function applyPlan(
   };
 }
 
-async function check(
-  client: HoldfastClient,
-  changes: readonly Change[],
-  self: Command,
-): Promise<Checked> {
+async function check(client: HoldfastClient, changes: readonly Change[]): Promise<Checked> {
   using progress = showProgress("Checking", changes.length);
   const onProgress = (done: number): void => {
     progress.update(done);
   };
-  return await checkChanges(client, changes, { onProgress }, self);
+  return await checkChanges(client, changes, { onProgress });
 }
 
 export function planLines(

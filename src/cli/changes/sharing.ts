@@ -1,15 +1,11 @@
-// The prompts and warnings with which a command offers to make a share, or to end one.
+// The prompts and warnings with which a command offers to make a share.
 import { secretNameIn } from "../../base/arn.ts";
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import type { Definition } from "../../contract/environment-definition.ts";
 import {
-  endShare,
-  findObsoleteShares,
   planShares,
   shareCommand,
-  unshareCommand,
   withShares,
   type PossibleShare,
   type Share,
@@ -89,25 +85,6 @@ export async function shareMissing(
 ): Promise<readonly PossibleShare[]> {
   const accepted = await offerShares(client, sharesIn(missing), self);
   return withShares(client, accepted, () => Promise.resolve(accepted));
-}
-
-/** Call it after the definition has changed to `after`, or has been deleted. */
-export async function offerToUnshare(
-  { client, home, definition }: DefinitionSubject & { readonly client: HoldfastClient },
-  after: Definition | undefined,
-  self: Command,
-): Promise<void> {
-  for (const share of definition ? await findObsoleteShares(client, home, definition, after) : []) {
-    const fact = `${share.source} is still shared with the readers of ${share.folder}, where no environment needs it now.`;
-    if (share.mayEnd && mayPrompt(self) && (await agrees(`${fact} End that share?`))) {
-      for (const warning of await endShare(client, share)) printWarning(warning, self);
-    } else {
-      printWarning(
-        `${fact} ${share.mayEnd ? "To" : "Its manager can"} end that: ${unshareCommand(share)}`,
-        self,
-      );
-    }
-  }
 }
 
 /** Rethrows an error. A share also gives the writer the right that adding its source needs. */

@@ -7,30 +7,31 @@ import { isLeased } from "../../contract/skip-leased.ts";
 import { EarlierValues } from "../../features/undo/shared/earlier-values.ts";
 import {
   estimateNote,
-  joined,
+  isRotated,
   type RestoreItem,
   planPurged,
   planRestore,
-  rotationWarning,
+  toReturn,
   unknown,
 } from "../../features/undo/shared/restore-plan.ts";
 import type { History, UndoSource } from "../../features/undo/shared/values.ts";
+import { hazard } from "../../contract/hazards.ts";
 import { isSameValue } from "../../contract/secret-value.ts";
 import { labelsOf } from "../../contract/version-labels.ts";
 import { allPages } from "../core/connection.ts";
-import { CommandFailure, UsageError, isCallError } from "../core/errors.ts";
+import { CommandFailure, isCallError } from "../core/errors.ts";
 import { isoDate, isStructured, printWarning, reply, type Output } from "../core/output.ts";
 import { applyPlan, type ApplyPlanOptions } from "./plan.ts";
 import {
   forEachSecret,
   leasedFailure,
   readProblem,
-  readValue,
   secretsUnder,
   type ListedSecret,
 } from "./read-secrets.ts";
-import { siblingWarning, warnIfPartial } from "../core/partial-list.ts";
+import { warnIfPartial } from "../core/partial-list.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { prefixAdvice } from "../../contract/name-prefix.ts";
 import {
   describeObstacles,
   type FolderSource,
@@ -45,7 +46,6 @@ export interface RollbackOptions extends ApplyPlanOptions {
 export interface RestoreOptions extends ApplyPlanOptions {
   readonly prefix: string;
   readonly at: number;
-  readonly skipRotated?: true;
   readonly deleteNew?: true;
   /** These are the environments that an older project file lists. */
   readonly folderLists?: readonly (readonly string[])[];
@@ -56,7 +56,7 @@ const current = "AWSCURRENT";
 function sourceOf(client: HoldfastClient): UndoSource {
   return {
     history: (secretId, at) => client.getSecretHistory({ secretId, at }),
-    value: (secretId, versionId) => readValue(client, secretId, versionId),
+    value: (secretId, versionId) => client.getSecretValue({ secretId, versionId }),
     problem: readProblem,
   };
 }
@@ -110,25 +110,30 @@ export async function rollback(
   const { name = "", arn = "" } = secret;
   const labels = labelsOf(secret.versionIdsToStages);
   const past = await client.getSecretHistory({ secretId: arn, at: options.at });
+  if (isRotated(secret) && options.to === undefined) {
+    throw cannotRollBack(past, "it is rotated, so an earlier password may no longer work");
+  }
   const values = new EarlierValues(sourceOf(client), past, labels);
   const versionId = options.to ?? (await earlierVersion(past, values));
   if (!past.versionIds.includes(versionId)) {
     throw cannotRollBack(past, `it has no version ${versionId}`);
   }
   const expectedVersionId = labels.get(current) ?? "";
-  const value = await values.read(versionId);
-  if (isSameValue(value, await values.read(expectedVersionId))) {
-    return applyPlan(client, [], options, self);
-  }
-  const rotated = rotationWarning({ ...secret, name });
-  const repeated = options.to === undefined ? await values.repeatWarning(versionId) : undefined;
-  const change = { name, action: "update", expectedVersionId, versions: [value] };
-  const detail = `the value of version ${versionId}${estimateNote(past)}`;
-  const warning = joined(repeated, rotated);
-  const item = { name, action: "restore", detail, change, warning } as const;
-  // A script may roll back and forth on purpose, and cannot respond to a prompt.
-  const prompts = (process.stdin.isTTY ? warning : rotated) !== undefined;
-  return applyPlan(client, [item], prompts ? options : { ...options, yes: true }, self);
+  const value = {
+    ...(await values.read(versionId)),
+    ...(past.stateAt && { plain: past.stateAt.plain }),
+  };
+  const present = await values.read(expectedVersionId);
+  if (isSameValue(value, present)) return applyPlan(client, [], options, self);
+  const isRepeated = (options.to ?? options.at) === undefined && (await values.isRolledBack());
+  const item: RestoreItem = {
+    name,
+    action: "restore",
+    detail: `the value of version ${versionId}${estimateNote(past)}`,
+    change: { name, action: "update", expectedVersionId, ...toReturn(value, present) },
+    hazard: isRepeated ? hazard("rollback_repeated", { name }) : undefined,
+  };
+  return applyPlan(client, [item], { ...options, yes: true }, self);
 }
 
 async function describeStored(client: HoldfastClient, secretId: string) {
@@ -167,30 +172,23 @@ export async function restore(
   options: RestoreOptions,
   self: Command,
 ): Promise<Output> {
-  // An unset shell variable must not select every secret.
-  if (options.prefix === "") throw new UsageError('--prefix is empty: use "*" for all secrets');
-  const prefix = options.prefix.replace(/\*$/, "");
+  const { prefix } = options;
   const { region } = await client.status();
   const source = await openFolder(client, prefix);
   const { secrets, purged } = source;
   const isPartial = await warnIfPartial(client, prefix, self);
-  const sibling = siblingWarning(
-    options.prefix,
-    secrets.map(({ name }) => name),
-  );
-  if (sibling !== undefined) printWarning(sibling, self);
   if (secrets.length + purged.length === 0) {
     throw new CommandFailure(
       "secret_not_found",
       `No secret's name starts with ${prefix}`,
-      `Run ${quotedCommand("secret list")} to see the secrets.`,
+      `${prefixAdvice} Run ${quotedCommand("secret list")} to see the secrets.`,
     );
   }
   const planned = await forEachSecret(secrets, (secret) =>
     planRestore(source, secret, { ...options, region }),
   );
   warnOfNewer(planned.flat(), self);
-  await warnOfInherited(client, secrets, { ...options, prefix }, self);
+  await warnOfInherited(client, secrets, options, self);
   const lost = planPurged(purged, options.at);
   const output = await applyPlan(client, [...planned.flat(), ...lost].sort(byName), options, self);
   const json = { At: isoDate(options.at), ...output.json };

@@ -11,12 +11,17 @@ import {
   type KeyValue,
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
-import { readText, warnOfPolicy } from "../core/input.ts";
+import { forceOption, readText, warnOfPolicy } from "../core/input.ts";
+import { passHazards } from "../core/hazards.ts";
 import { printWarning, reply } from "../core/output.ts";
+import {
+  findBindingHazards,
+  findProviderHazards,
+} from "../../features/environments/shared/trust-hazards.ts";
 import { principalArgument } from "./access-policies.ts";
 import { signOnOptions, signOnRequest, type SignOnOptions } from "./access-sign-on.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
-import { describeOpening, ownerOptions, describeStoppedTrusts } from "./access-open-providers.ts";
+import { describeOpening, ownerOptions } from "./access-open-providers.ts";
 import type { IdentityProviderDescription } from "../../generated/public-contract.ts";
 
 type ProviderOptions = Partial<
@@ -191,7 +196,7 @@ export const credentialCommands = [
     .option("--thumbprint <sha1>", "a certificate to trust for discovery; repeatable", collect)
     .addOptions(trustOptions)
     .addOptions(ownerOptions)
-    .addOptions(signOnOptions)
+    .addOptions([...signOnOptions, forceOption])
     .call(async (client, name: string, options: ProviderOptions & SignOnOptions, self: Command) => {
       const signOn = await signOnRequest(options);
       const keys = await read(options.keys, "the keys");
@@ -208,6 +213,8 @@ export const credentialCommands = [
         trustAddresses: options.trustAddresses,
         forOwners: options.forOwners,
       };
+      const change = { provider, issuer, isForSignOn: signOn?.enabled };
+      await passHazards(await findProviderHazards(client, change), self);
       const before =
         signOn?.enabled === true
           ? await client.describeIdentityProvider({ provider }).catch(() => undefined)
@@ -222,8 +229,6 @@ export const credentialCommands = [
       }
       if (signOn !== undefined) await client.setSingleSignOn({ provider, ...signOn });
       const saved = { ...message.provider, provider };
-      const stopped = describeStoppedTrusts(message, options);
-      if (stopped !== undefined) printWarning(stopped, self);
       const text =
         options.forOwners === undefined
           ? describeNextStep(saved, name, options)
@@ -299,23 +304,15 @@ export const credentialCommands = [
     .argument(...providerArgument)
     .argument(...principalArgument)
     .requiredOption("--claim <name=value>", "a claim to match exactly; repeatable", collectTag)
+    .addOption(forceOption)
     .call(
       async (
         client,
         ...[name, principal, { claim }, self]: [string, string, { claim: KeyValue[] }, Command]
       ) => {
         const request = { principal, provider: idOf("provider", name), claims: claim };
-        const message = await client.bindIdentity(request);
-        const isForGitHub = claim.some(({ key }) =>
-          /^\/?(?:repository|workflow|job_workflow)/.test(key),
-        );
-        if (isForGitHub && !claim.some(({ key }) => /^\/?sub$/.test(key))) {
-          printWarning(
-            `Without "sub", this binding may admit a GitHub Actions job that a pull request starts. Bind a claim such as sub=repo:acme@12/shop@34:ref:refs/heads/main, and remove this binding with ${quotedCommand("access provider unbind", name, principal, { id: message.identityId })}.`,
-            self,
-          );
-        }
-        return reply("BindIdentityResponse", message);
+        await passHazards(findBindingHazards(principal, claim), self);
+        return reply("BindIdentityResponse", await client.bindIdentity(request));
       },
     ),
 

@@ -98,8 +98,8 @@ export const grantCommands = [
 
   command("access revoke", "revoke a holder's grants on folders", "group/developers shop/dev/")
     .details(
-      "It offers to revoke the holder's grants inside each folder too, and --yes accepts that.\n" +
-        "It then names each other way in which the holder has access, and what it gave to others.",
+      "It revokes the holder's grants inside each folder too. It exits with 1 if the holder keeps\n" +
+        "that access in another way, such as through a group, and names each way.",
     )
     .argument(...whoArgument)
     .argument(...targetsArgument)

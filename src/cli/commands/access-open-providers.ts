@@ -1,11 +1,7 @@
 // The part of `holdfast access provider put` that opens a provider to the owners of folders.
 import { Option } from "commander";
 import { commandLine } from "../../contract/commands/remedy.ts";
-import type {
-  IdentityProviderDescription,
-  PutIdentityProviderResponse,
-} from "../../generated/public-contract.ts";
-import type { SignOnOptions } from "./access-sign-on.ts";
+import type { IdentityProviderDescription } from "../../generated/public-contract.ts";
 
 export const ownerOptions = [
   new Option("--for-owners", "let owners create service tokens that trust its workloads").conflicts(
@@ -24,16 +20,4 @@ export function describeOpening(
   }
   const flags = { environment: "ENVIRONMENT", provider: name, subject: "SUBJECT" };
   return `${provider} is open to owners, with the issuer ${issuer} and the audience ${audience}. An owner lets a workload in with: ${commandLine("token create", "NAME", flags)}`;
-}
-
-/** Returns a warning if the command stops the provider's trusts without being asked to. */
-export function describeStoppedTrusts(
-  { provider, replacedIssuer }: PutIdentityProviderResponse,
-  { sso }: SignOnOptions,
-): string | undefined {
-  const stopped = "The service tokens that trust its workloads have stopped";
-  if (sso === true && provider?.forOwners === true) {
-    return `${stopped}, because single sign-on closes a provider to owners.`;
-  }
-  return replacedIssuer && `${stopped}, because they were made for the issuer ${replacedIssuer}.`;
 }

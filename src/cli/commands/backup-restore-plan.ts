@@ -8,6 +8,8 @@ import { userTags } from "../changes/read-secrets.ts";
 import { allPages } from "../core/connection.ts";
 import { isCallError, UsageError } from "../core/errors.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { hazard, type Hazard } from "../../contract/hazards.ts";
+import { markIn, plainTag } from "../../contract/sensitive.ts";
 import type { Writer } from "../changes/writer.ts";
 import { findKey } from "./used-keys.ts";
 
@@ -22,6 +24,7 @@ export interface RestorePlan {
   readonly steps: readonly RestoreStep[];
   /** What the operator should know, or still has to do. */
   readonly notes: readonly string[];
+  readonly hazards?: readonly Hazard[];
 }
 
 export interface RestoreChoices {
@@ -96,7 +99,7 @@ async function adapted(
   client: HoldfastClient,
   secret: BackedUpSecret,
   region: string,
-): Promise<Pick<Recreation, "secret" | "notes">> {
+): Promise<Pick<Recreation, "secret" | "notes" | "hazards">> {
   const { backup, arn, settings, resourcePolicy } = secret;
   const from = backup.region;
   if (from === region) return { secret, notes: [] };
@@ -118,24 +121,22 @@ async function adapted(
   );
   return {
     secret: { ...keyed, arn: arnIn(arn, from, region), resourcePolicy: policy },
-    notes: [
-      `WARNING: it becomes a secret of ${region} alone. Statements of identity policies that name ${from}, Deny included, do not apply to it.`,
-    ],
+    notes: [],
+    hazards: [hazard("denials_left_behind", { name: secret.name, from })],
   };
 }
 
-interface Recreation {
+interface Recreation extends Pick<RestorePlan, "notes" | "hazards"> {
   readonly secret: BackedUpSecret;
   /** Present when an earlier run stopped before the first value. */
   readonly live: LiveSecret | undefined;
   readonly choices: RestoreChoices;
-  readonly notes: readonly string[];
 }
 
 /** The policy goes in before any value, so none is ever readable without its Deny statements. */
 async function planRecreation(
   client: HoldfastClient,
-  { secret, live, choices, notes }: Recreation,
+  { secret, live, choices, notes, hazards = [] }: Recreation,
 ): Promise<RestorePlan> {
   const { name, arn, settings, resourcePolicy, versions } = secret;
   const steps: RestoreStep[] = [];
@@ -163,7 +164,7 @@ async function planRecreation(
   // A secret's first version becomes AWSCURRENT whatever its labels are.
   const ordered = [...versions].sort((one, other) => +isCurrent(other) - +isCurrent(one));
   steps.push(...ordered.map((version) => putStep(arn, version)));
-  return { arn, steps, notes: [...notes, ...notRestored(secret)] };
+  return { arn, steps, notes: [...notes, ...notRestored(secret)], hazards };
 }
 
 async function hasPolicy(client: HoldfastClient, live: LiveSecret | undefined): Promise<boolean> {
@@ -195,7 +196,7 @@ function notRestored({ name, rotationFunction, replicaRegions }: BackedUpSecret)
 /** Only the value goes back: an old policy or old tags could undo a revocation. */
 async function planRollback(
   client: HoldfastClient,
-  { arn: secretId, versions, backup }: BackedUpSecret,
+  { arn: secretId, name, versions, backup, settings }: BackedUpSecret,
   live: LiveSecret,
 ): Promise<RestorePlan> {
   const steps: RestoreStep[] = [];
@@ -208,6 +209,11 @@ async function planRollback(
   const stages = await stagesByVersion(client, secretId);
   const [holder] = [...stages].find(([, labels]) => labels.includes(current)) ?? [];
   if (wanted === undefined || wanted.versionId === holder) return { arn: secretId, steps, notes };
+  const mark = markIn(live.tags);
+  if (mark !== undefined && mark !== markIn(settings.tags)) {
+    const run = (writer: Writer) => writer.send("untagResource", { secretId, tagKeys: [plainTag] });
+    steps.push({ description: "Mark it as a secret, as it was in the backup", run });
+  }
   const move = { moveToVersionId: wanted.versionId, removeFromVersionId: holder };
   steps.push(
     stages.has(wanted.versionId)
@@ -219,10 +225,9 @@ async function planRollback(
       : putStep(secretId, { ...wanted, stages: [current] }),
   );
   if (holder !== undefined) notes.push(`The current version, ${holder}, becomes AWSPREVIOUS.`);
-  if ((live.lastRotatedDate ?? 0) > backup.createdAt) {
-    notes.push("WARNING: it was rotated after the backup. The old value may no longer log in.");
-  }
-  return { arn: secretId, steps, notes };
+  const isOutdated = (live.lastRotatedDate ?? 0) > backup.createdAt;
+  const hazards = isOutdated ? [hazard("rotated_login_replaced", { name })] : [];
+  return { arn: secretId, steps, notes, hazards };
 }
 
 async function stagesByVersion(

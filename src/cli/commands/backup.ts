@@ -5,7 +5,9 @@ import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { command, secretArgument } from "../core/command.ts";
 import { UsageError, isCallError } from "../core/errors.ts";
-import { confirmPlan, planOptions, type PlanOptions } from "../core/input.ts";
+import { hazard } from "../../contract/hazards.ts";
+import { passHazards } from "../core/hazards.ts";
+import { confirmPlan, forceOption, planOptions, type PlanOptions } from "../core/input.ts";
 import { isoDate, print, reply, type Output, printWarning } from "../core/output.ts";
 import { isStandardOutput, saveBackup } from "../local/backup-download.ts";
 import { callOffline, runOffline } from "../local/subprocess.ts";
@@ -36,12 +38,13 @@ const unsealed = "eu.hfb --unseal-file unseal.key";
 export const commands = [
   command("backup create", "back up the whole region while it keeps serving", "eu.hfb")
     .argument("<file>", "a new file, a pipe, or - for standard output")
-    .option("--force", "replace the file if it exists")
-    .call(async (client, file: string, { force }: { force?: true }, self: Command) => {
-      const existing = force === true ? "replaced" : "kept";
+    .addOption(forceOption)
+    .call(async (client, file: string, _options: object, self: Command) => {
+      const mayReplace = (name: string) =>
+        passHazards([hazard("file_exists", { file: name })], self);
       const output = reply(
         "BackupSummary",
-        await saveBackup(client.createBackup(), { file, existing }),
+        await saveBackup(client.createBackup(), { file, mayReplace }),
       );
       if (!isStandardOutput(file)) return output;
       await print(output, self, "stderr");
@@ -105,7 +108,7 @@ export const commands = [
   )
     .argument(...backupArgument)
     .argument(...secretArgument)
-    .addOptions([...unsealOptions, ...planOptions])
+    .addOptions([...unsealOptions, forceOption, ...planOptions])
     .option(
       "--kms-key <kms-key>",
       "if the secret is recreated: use this key instead of its old one",
@@ -140,7 +143,7 @@ async function restoreSecret(
 ): Promise<Output> {
   const order = { file, secretId, version: "labelled", ...unsealChoiceOf(options) } as const;
   const secret = await callOffline(self, { kind: "extract_secret", ...order });
-  const { arn, steps, notes } = await planRestore(client, secret, options);
+  const { arn, steps, notes, hazards = [] } = await planRestore(client, secret, options);
   const { name, backup } = secret;
   await warnIfExposed(client, backup.createdAt, self);
   const descriptions = steps.map(({ description }) => description);
@@ -156,6 +159,7 @@ async function restoreSecret(
   ]
     .map(oneLine)
     .join("\n");
+  await passHazards(hazards, self);
   if (options.dryRun === true) return { text, json };
   await confirmPlan(text, options);
   for (const [index, { run }] of steps.entries()) {

@@ -7,13 +7,15 @@ import type { ApplyPlanOptions } from "../changes/plan.ts";
 import type { RestoreOptions, RollbackOptions } from "../changes/undo.ts";
 import { command, secretArgument, failForMissing } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
-import { planOptions, environmentOption } from "../core/input.ts";
+import { planOptions, environmentOption, forceOption } from "../core/input.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { pastTime, timeExamples, atOption } from "../core/time.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { parsePrefix } from "../../contract/name-prefix.ts";
 import { moveAdvice } from "../guesses/move-advice.ts";
 
 const batchOptions = [
+  forceOption,
   ...planOptions,
   new Option(
     "--atomic",
@@ -53,7 +55,7 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
     .argument("<destination>", "the location to write")
     .option("--key <key...>", "only these keys of JSON secrets, or these names after the prefix")
     .option("--overwrite", "add a version to existing secrets whose value differs")
-    .option("--with-tags", "copy tags too, which mark settings; policies may depend on them")
+    .option("--with-tags", "copy all tags; policies may depend on them")
     .option("--kms-key <kms-key>", "the key of new secrets; the source's by default")
     .addOptions(batchOptions)
     .details(locations)
@@ -105,25 +107,23 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
 
   command(
     "restore",
-    "return an environment, or the secrets under a prefix, to an earlier time",
+    "return an environment, or the secrets in a folder, to an earlier time",
     "-e prod --at 2h",
     "--prefix prod/ --at 15m --dry-run",
     "--prefix prod/ --at 2026-01-31T12:00:00Z",
   )
     .addOption(environmentOption)
     .addOption(
-      new Option(
-        "--prefix <prefix>",
-        "the secrets whose names start with this; * for all",
-      ).conflicts("environment"),
+      new Option("--prefix <prefix>", "the secrets in this folder; * for all").conflicts(
+        "environment",
+      ),
     )
     .requiredOption("--at <time>", timeExamples, pastTime)
-    .option("--skip-rotated", "leave secrets that are rotated as they are")
     .option("--delete-new", "schedule the deletion of secrets that did not exist then")
     .addOptions(batchOptions)
     .details(
-      "Exits with 1 if something cannot be brought back; the rest is restored. With -e, that\n" +
-        "includes a change in a folder that the environment inherits from, other than a rotation.",
+      "A rotated login keeps its password. Exits with 1 if something else cannot be brought back;\n" +
+        "the rest is restored. With -e, that includes a change in an included folder.",
     )
     .run(async ({ prefix, ...options }: AnyRestoreOptions, self: Command) => {
       if (options.environment !== undefined) {
@@ -131,10 +131,12 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
       }
       // The project's default is not enough for a command that changes so much.
       if (prefix === undefined) throw new UsageError("Name what to restore, with -e or --prefix");
+      // An unset shell variable must not select every secret.
+      if (prefix === "") throw new UsageError('--prefix is empty: use "*" for all secrets');
       using client = await connect({ ...clientOptionsOf(self), ...oneRegion });
-      return await (
-        await import("../changes/undo.ts")
-      ).restore(client, { ...options, prefix, folderLists: await findFolderLists() }, self);
+      const { restore } = await import("../changes/undo.ts");
+      const scope = { prefix: parsePrefix(prefix), folderLists: await findFolderLists() };
+      return await restore(client, { ...options, ...scope }, self);
     }),
 ];
 
@@ -178,8 +180,8 @@ export const historyCommands = [
       ).conflicts("at"),
     )
     .option("--at <time>", `the value at a time, ${timeExamples}`, pastTime)
-    .addOptions(planOptions)
-    .details("Prompts for a secret that is rotated, and on a terminal before it undoes a rollback.")
+    .addOptions([forceOption, ...planOptions])
+    .details("A secret that is rotated needs --to. Its database keeps its present password.")
     .call(async (client, secretId: string, options: RollbackOptions, self: Command) => {
       const { rollback } = await import("../changes/undo.ts");
       return rollback(client, secretId, options, self);

@@ -8,7 +8,6 @@ import {
   isOpen,
   type Checklist,
   groupRows,
-  isSettled,
   formatAcceptanceFile,
 } from "../../features/incidents/shared/checklist.ts";
 import { inFile, readText } from "../core/input.ts";
@@ -21,14 +20,9 @@ import { summarize } from "../../features/incidents/shared/summary.ts";
 export interface ChecklistFlags {
   readonly accept?: readonly string[] | undefined;
   readonly acceptFile?: string;
-  readonly strict?: true;
 }
 
 export const checklistOptions = [
-  new Option(
-    "--strict",
-    "exit with 1 until every item is done and everything was checked or accepted",
-  ),
   new Option(
     "--accept <name>",
     "mark as done a credential, a check that could not run, or a folder's replaced credentials; repeatable",
@@ -51,11 +45,7 @@ export async function acceptedBy({
 const maxSummarized = 15;
 
 /** Puts the summary and the rows before the sections of a report. */
-export function withChecklist(
-  output: Output,
-  checklist: Checklist,
-  { strict }: ChecklistFlags,
-): Output {
+export function withChecklist(output: Output, checklist: Checklist): Output {
   const { rows } = checklist;
   const { gaps = [] } = output.verdict ?? {};
   const open = groupRows({ ...checklist, rows: rows.filter(isOpen) }).map(
@@ -79,7 +69,6 @@ export function withChecklist(
     sections: [{ text }, ...(output.sections ?? [])],
     // A long list scrolls its summary away, so the report also ends with it.
     lastLines: (all) => [...summarize(checklist, all), formatTally(checklist, all)],
-    isFailure: output.isFailure === true || (strict === true && !isSettled(checklist, gaps)),
   };
 }
 

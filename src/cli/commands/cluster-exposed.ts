@@ -27,17 +27,16 @@ import {
 
 interface Options extends ChecklistFlags {
   readonly limit: number;
-  readonly failIfAny?: true;
   readonly includePlain?: true;
 }
 
 export const exposedCommand = command(
   "cluster exposed",
   "print a checklist of what stolen or replaced keys reveal",
-  "--strict",
+  "",
+  "--accept prod/",
 )
   .option("--limit <count>", "show this many; all are counted", wholeNumber, 10_000)
-  .option("--fail-if-any", "exit with 1 only if a stolen value or credential is still found here")
   .addOptions(checklistOptions)
   .option(
     "--include-plain",
@@ -55,28 +54,27 @@ export const exposedCommand = command(
     });
     const report = await theft(inquiry, { ...options, accept: await acceptedBy(options) });
     for (const warning of warningsOf(report, options)) printWarning(warning, self);
-    const stored = outputOf(report, options, self);
-    const output = withChecklist(stored, report.checklist, options);
+    const stored = outputOf(report, self);
     // Scripts split the lines of the text format.
-    if (formatOf(self) === "text") return { ...stored, isFailure: output.isFailure === true };
-    const { open: Open, possiblyUsedKeys: PossiblyUsedKeys } = report;
-    return { ...output, json: { ...output.json, Open, PossiblyUsedKeys } };
+    if (formatOf(self) === "text") return stored;
+    const output = withChecklist(stored, report.checklist);
+    const { verdict, possiblyUsedKeys: PossiblyUsedKeys } = report;
+    return { ...output, json: { ...output.json, Open: verdict.findings, PossiblyUsedKeys } };
   });
 
-function warningsOf({ stored, notes, rowGaps, open }: TheftReport, { limit, strict }: Options) {
-  const count = Math.max(stored.count, open);
+function warningsOf({ stored, notes, verdict }: TheftReport, { limit }: Options) {
+  const count = Math.max(stored.count, verdict.findings);
   return [
     ...stored.others.map(
       ({ Region, Count }) => `${Region} has ${Count} more. Run this command there to list them.`,
     ),
     ...notes,
-    ...(strict ? [] : rowGaps),
     ...(count > limit ? [`Showing ${limit} of ${count}. Raise --limit for more.`] : []),
   ];
 }
 
 /** The part of the output that says what is still stored. */
-function outputOf(report: TheftReport, { failIfAny, strict }: Options, self: Command): Output {
+function outputOf(report: TheftReport, self: Command): Output {
   const { exposures, count, plain, others, ...page } = report.stored;
   const output = reply(
     "ListExposuresResponse",
@@ -90,17 +88,12 @@ function outputOf(report: TheftReport, { failIfAny, strict }: Options, self: Com
   for (const { Name, What } of formatOf(self) === "text" ? (Accepted ?? []) : []) {
     printWarning(`Accepted ${String(Name)}: ${String(What)}`, self);
   }
-  const { findings, gaps } = report.verdict;
   return {
     ...output,
     ...(formatOf(self) === "table" &&
       count > 0 && { sections: [{ json: { Credentials }, columns }] }),
     json: isStructured(self) ? { ...json, Credentials, ...(Accepted && { Accepted }) } : json,
-    verdict: {
-      findings,
-      gaps: strict ? gaps : gaps.filter((gap) => !report.rowGaps.includes(gap)),
-    },
-    isFailure: failIfAny === true && findings > 0,
+    verdict: report.verdict,
   };
 }
 

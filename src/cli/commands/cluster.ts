@@ -3,7 +3,11 @@ import { resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import { parseJoinToken } from "../../contract/join-token.ts";
-import type { HostAndBasePort } from "../../contract/local/launch-order.ts";
+import {
+  usualKeyFile,
+  usualKeyFolder,
+  type HostAndBasePort,
+} from "../../contract/local/launch-order.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import type {
@@ -16,7 +20,15 @@ import type {
 import { collect, command, lifetimeOption } from "../core/command.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
-import { confirm, confirmPlan, planOptions, yesOption, type PlanOptions } from "../core/input.ts";
+import { sendPastHazards } from "../core/hazards.ts";
+import {
+  confirm,
+  forceOption,
+  confirmPlan,
+  planOptions,
+  yesOption,
+  type PlanOptions,
+} from "../core/input.ts";
 import { isoDate, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { runOffline } from "../local/subprocess.ts";
@@ -40,10 +52,6 @@ interface ForceOptions {
 
 /** A membership change ends when the cluster has left its joint configuration. */
 const changeTimeout = { deadlineMs: 30_000 };
-
-const forceWarning =
-  "Warning: --force can leave too few voters for a quorum. The region then stops, now or at the " +
-  "next failure, until enough voters return. If they never do, writes that only they had are lost.\n";
 
 const declared = [
   initCommand,
@@ -129,12 +137,13 @@ const declared = [
 
   command("cluster remove", "remove a member permanently; its ID cannot be reused", "eu-west-1-n2")
     .argument("<node>", "the member")
-    .addOption(yesOption)
-    .option("--force", "even if too few voters would remain")
-    .call(async (client, nodeId: string, options: PlanOptions & { force?: true }) => {
-      if (options.force === true) printErr(forceWarning);
+    .addOptions([forceOption, yesOption])
+    .call(async (client, nodeId: string, options: PlanOptions, self: Command) => {
       await confirm(options, nodeId, `${nodeId} will be removed permanently.`);
-      const message = await client.removeMember({ nodeId, force: options.force });
+      const message = await sendPastHazards(
+        ({ force }) => client.removeMember({ nodeId, force: force || undefined }),
+        self,
+      );
       return reply(
         "RemoveMemberResponse",
         message,
@@ -191,6 +200,17 @@ const declared = [
     .requiredOption("--data-dir <dir>", "the stopped node's data directory")
     .run(({ dataDir }: { dataDir: string }, self: Command) =>
       runOffline(self, { kind: "reinstate", dataDir }),
+    ),
+
+  command(
+    "cluster move-keys",
+    "move a node's unseal key and admin.env out of its data directory, while it runs",
+    `--data-dir /var/lib/holdfast --to ${usualKeyFolder}`,
+  )
+    .requiredOption("--data-dir <dir>", "the node's data directory")
+    .requiredOption("--to <dir>", "the new folder, on another volume")
+    .run(({ dataDir, to }: Record<"dataDir" | "to", string>, self: Command) =>
+      runOffline(self, { kind: "move_keys", dataDir: resolve(dataDir), to: resolve(to) }),
     ),
 
   exposedCommand,
@@ -250,7 +270,7 @@ function joinText(invitation: InviteMemberResponse): string {
   if (parseJoinToken(token) !== undefined) {
     return (
       `${nodeId} may join${end}, once. Run this on its machine, with --advertise set to the ` +
-      `address at which the others reach it:\n\n  ${joinCommand(token, "/var/lib/holdfast")}\n\n` +
+      `address at which the others reach it:\n\n  ${joinCommand(token, { dataDir: "/var/lib/holdfast", keyFile: usualKeyFile })}\n\n` +
       "The token gives access to the region's keys. Handle it like a password. It replaces any " +
       `earlier token for ${nodeId}.\n`
     );

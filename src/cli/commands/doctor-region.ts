@@ -5,6 +5,7 @@ import { oneLine } from "../../base/terminal.ts";
 import type { ClientOptions } from "../../client/client.ts";
 import { checkIdleTokens } from "../../contract/health/idle-tokens.ts";
 import { checkShares } from "../../contract/health/shares.ts";
+import { checkProtection } from "../../features/environments/shared/unprotected.ts";
 import { checkEnvironments, checkUndefinedFolders } from "../../contract/health/environments.ts";
 import { errorOf, notChecked, type Finding } from "../../contract/health/finding.ts";
 import {
@@ -95,6 +96,7 @@ export async function environmentFindings(
   return [
     ...(await checkEnvironments((request) => client.listEnvironments(request))),
     ...(await checkUndefinedFolders((request) => client.listEnvironments(request))),
+    ...(await checkProtection(client)),
     ...(await checkIdleTokens(client)),
     ...(await checkShares((request) => client.listGrants(request))),
   ];

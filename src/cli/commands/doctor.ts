@@ -74,6 +74,7 @@ export const commands = [
       const isUnreachable = failed.length === 1 && failed[0]?.check === "connection";
       return {
         ...output,
+        isInformative: true,
         isFailure: !Healthy,
         ...(isUnreachable && { exitCode: exitCodes.unreachable }),
       };

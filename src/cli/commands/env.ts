@@ -3,7 +3,13 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { durationMs } from "../../base/time-text.ts";
 import { collect, command } from "../core/command.ts";
-import { planOptions, proposeOptions, requireReason } from "../core/input.ts";
+import {
+  forceOption,
+  noProtectOption,
+  planOptions,
+  proposeOptions,
+  requireReason,
+} from "../core/input.ts";
 import type { DefineOptions } from "../environment/define.ts";
 
 function durationOrOff(text: string): string {
@@ -29,10 +35,7 @@ const likeOption = new Option(
   "copy its definition and its access, but no values",
 ).conflicts(["use", "allow", "share"]);
 
-const batchOptions = [
-  new Option("--force", "continue even if an environment would no longer resolve"),
-  ...planOptions,
-];
+const batchOptions = [forceOption, ...planOptions];
 
 export const commands = [
   command(
@@ -54,7 +57,7 @@ export const commands = [
 
   command("env create", "define an environment", "qa", "shop/previews/12/ --include shop/staging/")
     .argument(...environmentArgument)
-    .addOptions([...additions, shareOption, likeOption, ...batchOptions])
+    .addOptions([...additions, shareOption, likeOption, noProtectOption, ...batchOptions])
     .details(
       "If the environment exists, it only gets what its definition lacks. With --like, its\ndefinition stays as it is.",
     )
@@ -91,6 +94,6 @@ export const commands = [
     .addOptions(batchOptions)
     .details("It can be restored for 30 days. Environments inside its folder stay.")
     .run(async (name: string, options: DefineOptions, self: Command) =>
-      (await import("../environment/define.ts")).remove(name, options, self),
+      (await import("../environment/delete.ts")).remove(name, options, self),
     ),
 ];

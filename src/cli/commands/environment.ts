@@ -3,8 +3,9 @@
 import { Option, type Command } from "commander";
 import { command } from "../core/command.ts";
 import {
-  breakOption,
+  forceOption,
   environmentOption,
+  noProtectOption,
   planOptions,
   proposeOptions,
   requireReason,
@@ -23,12 +24,10 @@ export const commands = [
   command("setup", "define an application's environments, and write holdfast.yaml", "shop")
     .argument("<application>", "the folder that holds the environments' folders")
     .option("--like <application>", "copy its environments and their access, but no values")
-    .option("--force", "replace an existing file")
-    .option("--protect", "protect production; on a terminal, it is offered")
-    .option("--no-protect", "do not offer that")
-    .addOptions(planOptions)
+    .addOption(forceOption)
+    .addOptions([noProtectOption, ...planOptions])
     .details(
-      "A new application gets dev, staging and prod.\nA file of version 2 is converted, after a plan that names each value which changes.",
+      "A new application gets dev, staging and a protected prod.\nA file of version 2 is converted, after a plan that names each value which changes.",
     )
     .call(async (client, application: string, options: SetupOptions, self: Command) =>
       (await import("../environment/setup.ts")).setup(client, application, options, self),
@@ -41,9 +40,10 @@ export const commands = [
     "shop/staging/ --dry-run",
   )
     .argument("<folder>", "the application, or the full folder of one environment")
-    .addOptions(planOptions)
+    .option("--purge", "permanently delete the secrets of a retired folder, to free their names")
+    .addOptions([forceOption, ...planOptions])
     .details(
-      "It needs own on the folder. Secrets can be restored for 30 days.\nExits with 1 if something remains that you cannot remove.",
+      "It needs own on the folder. An administrator can restore the secrets for 30 days.\nA protected environment needs --override-protection.\nExits with 1 if something remains that you cannot remove.",
     )
     .call(async (client, folder: string, options: PlanOptions, self: Command) =>
       (await import("../environment/retire.ts")).retireFolder(client, folder, options, self),
@@ -94,12 +94,12 @@ export const commands = [
         "plain",
         "existing",
       ]),
-      new Option("--existing <action>", "what to do with a variable that exists").choices([
-        "skip",
-        "overwrite",
-      ]),
+      new Option(
+        "--existing <action>",
+        "for a variable that exists; default: overwrite, but skip with --generate",
+      ).choices(["skip", "overwrite"]),
     ])
-    .addOptions([environmentOption, breakOption, ...proposeOptions, ...planOptions])
+    .addOptions([environmentOption, forceOption, ...proposeOptions, ...planOptions])
     .hook("preAction", requireReason)
     .details(
       "A value may refer to another variable as {{holdfast:./NAME}}.\nA value from a pipe loses its one final newline, unless it is an OpenSSH key.",
@@ -114,7 +114,7 @@ export const commands = [
 
   command("unset", "remove variables, all or none", "OLD_FLAG")
     .argument("<variable...>", "their names")
-    .addOptions([environmentOption, breakOption, ...proposeOptions, ...planOptions])
+    .addOptions([environmentOption, forceOption, ...proposeOptions, ...planOptions])
     .hook("preAction", requireReason)
     .details(
       `A variable's secret can be restored for 30 days, with ${quotedCommand("secret restore")}.`,
@@ -137,8 +137,10 @@ export const commands = [
         "in the application's environments, previews and shared folders",
       ).conflicts("environment"),
     )
-    .addOptions([environmentOption, breakOption, ...planOptions])
-    .details("It reads the values of those environments, to find the references.")
+    .addOptions([environmentOption, forceOption, ...planOptions])
+    .details(
+      "It reads the values of those environments, to find the references.\nA protected environment needs --override-protection.",
+    )
     .run(async (from: string, to: string, options: RenameOptions, self: Command) =>
       (await import("../environment/rename.ts")).renameVariable({ from, to }, options, self),
     ),
@@ -173,7 +175,7 @@ export const commands = [
   )
     .argument("<change>", "its ID in the history")
     .addOption(environmentOption)
-    .option("--force", "also undo the later changes of the same secrets")
+    .addOption(forceOption)
     .addOptions(planOptions)
     .details(
       "It changes only the folder that -e names, so an inherited change needs its own folder.",
@@ -183,7 +185,7 @@ export const commands = [
     ),
 
   command("edit", "edit the environment as a .env file, in $VISUAL or $EDITOR", "", "-e staging")
-    .addOptions([environmentOption, breakOption, ...proposeOptions, yesOption])
+    .addOptions([environmentOption, forceOption, ...proposeOptions, yesOption])
     .hook("preAction", requireReason)
     .details("Changes that cannot be saved are kept, and the next edit begins with them.")
     .run(async (options: EnvironmentOptions, self: Command) =>
@@ -199,7 +201,7 @@ export const commands = [
     .argument("<environment>", "where to copy from: an environment of holdfast.yaml, or a folder")
     .argument("<destination>", "another one")
     .argument("[variable...]", "the variables; default: those that the destination lacks")
-    .addOptions([breakOption, ...proposeOptions, ...planOptions])
+    .addOptions([forceOption, ...proposeOptions, ...planOptions])
     .hook("preAction", requireReason)
     .run(async (...[from, to, names, options, self]: [string, string, string[], object, Command]) =>
       (await import("../environment/promote.ts")).promote([from, to], names, options, self),

@@ -8,7 +8,7 @@ import {
 } from "../../features/incidents/shared/missing-grant.ts";
 import type { OffboardOptions } from "../../features/incidents/shared/offboarding.ts";
 import { collect, command, secretArgument } from "../core/command.ts";
-import { UsageError } from "../core/errors.ts";
+import { exitCodes, UsageError } from "../core/errors.ts";
 import {
   holdNotices,
   printWarning,
@@ -46,7 +46,6 @@ interface Options extends OffboardOptions, ChecklistFlags {
   readonly action?: string;
   readonly archive?: readonly string[];
   readonly csv?: true;
-  readonly failIfAny?: true;
   readonly failIfStale?: true;
 }
 
@@ -73,10 +72,6 @@ export const incidentCommands = [
   )
     .argument("<person>", "an address, user/NAME, or PROVIDER:person/SUBJECT")
     .option("--dry-run", "change nothing; also accepts role/NAME")
-    .option(
-      "--fail-if-any",
-      "exit with 1 only if a known value is still found here, or a dry run finds access to revoke",
-    )
     .option("--rotate", "start the rotation of each listed secret that has one")
     .addOptions(checklistOptions)
     .option(
@@ -84,6 +79,9 @@ export const incidentCommands = [
       "treat values tagged holdfast:plain (non-secret settings) as credentials too",
     )
     .addOptions([sinceOption("all records"), archive, localOnly])
+    .details(
+      "The exit code is 0 once the checklist is clear, 4 if their access has ended but a row is open,\nand 1 if they still have access or the list is incomplete.",
+    )
     .call(offboard, connection),
 
   command("access reinstate", "let an offboarded person authenticate again", "user/alice")
@@ -188,24 +186,23 @@ async function withInquiry(
 }
 
 function inquire(question: Question) {
-  return async (client: HoldfastClient, name: string, options: Options, self: Command) => {
+  return async (
+    client: HoldfastClient,
+    ...[name, options, self]: [string, Options, Command]
+  ): Promise<Output> => {
     const report = await withInquiry(client, options, self, async (inquiry) =>
       question(inquiry, name, { ...options, accept: await acceptedBy(options) }),
     );
-    const output = {
-      ...outputOf(report, formatOf(self) === "text" ? textTitles : {}),
-      isFailure: hasFindings(report, options),
-    };
-    return report.checklist ? withChecklist(output, report.checklist, options) : output;
+    const { checklist, tables, verdict } = report;
+    const output = outputOf(report, formatOf(self) === "text" ? textTitles : {});
+    if (checklist === undefined) {
+      const isStale = tables.some(({ rows }) => rows.some((row) => row["Stale"]));
+      return { ...output, isInformative: true, isFailure: options.failIfStale === true && isStale };
+    }
+    const hasEnded = !checklist.hasAccess && verdict.gaps.length === 0 && !holdNotices.has(self);
+    const exitCode = hasEnded ? exitCodes.openChecklist : exitCodes.failure;
+    return { ...withChecklist(output, checklist), exitCode };
   };
-}
-
-function hasFindings({ tables }: Report, { failIfAny, failIfStale, dryRun }: Options): boolean {
-  if (failIfStale) return tables.some(({ rows }) => rows.some((row) => row["Stale"]));
-  const open = dryRun ? ["Secrets", "Revoked"] : ["Secrets"];
-  return (
-    failIfAny === true && tables.some(({ name, rows }) => open.includes(name) && rows.length > 0)
-  );
 }
 
 /** The checklist replaces these tables for people, but scripts split their lines in this format. */

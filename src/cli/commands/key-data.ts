@@ -85,11 +85,10 @@ export const dataCommands = [
     .call(async (client, ...[keyId, holder, , self]: [string, string, object, Command]) => {
       const message = await client.deleteKeyGrant({ keyId, holder });
       printEachWarning(message.warnings, self);
-      return reply(
-        "DeleteKeyGrantResponse",
-        message,
-        `Revoked the grant of ${holder} on ${keyId}.`,
-      );
+      // Each warning names access that the holder keeps.
+      const isFailure = message.warnings.length > 0;
+      const text = `Revoked the grant of ${holder} on ${keyId}${isFailure ? ", but not all of its access" : ""}.`;
+      return reply("DeleteKeyGrantResponse", message, { text, isFailure });
     }),
 ];
 

@@ -12,12 +12,13 @@ import {
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
+import { passHazards } from "../core/hazards.ts";
 import {
+  forceOption,
   policyOption,
   readPolicy,
   warnOfPolicy,
   yesOption,
-  type PlanOptions,
   type PolicyOptions,
 } from "../core/input.ts";
 import { formatOf, printWarning, reply, type Output } from "../core/output.ts";
@@ -31,7 +32,7 @@ import {
   warnOfRemainingDeletions,
   warnOfSilentRegions,
 } from "./key-use.ts";
-import { confirmAliasChange } from "./used-keys.ts";
+import { findAliasHazards } from "./used-keys.ts";
 import { Writer } from "../changes/writer.ts";
 import { changeTagsAfter } from "./write-secret.ts";
 
@@ -48,11 +49,6 @@ interface RotateOptions {
   readonly force?: true;
   readonly every?: number;
   readonly never?: true;
-}
-
-interface DeleteOptions {
-  readonly window?: number;
-  readonly force?: true;
 }
 
 const example = "alias/payments";
@@ -144,13 +140,11 @@ export const commands = [
   command("key delete", "disable a key and destroy it after a waiting period", example)
     .argument(...keyArgument)
     .option("--window <days>", "the waiting period, 7 to 30 days; 30 by default", days)
-    .option("--force", "even if secrets or applications use it; their data is then lost")
-    .call(async (client, keyId: string, { window, force }: DeleteOptions, self: Command) => {
-      // Only --force lets a deletion reach a secret, and that flag already accepts its loss.
-      const message = await new Writer(client, self, { breaks: true }).send("scheduleKeyDeletion", {
+    .addOption(forceOption)
+    .call(async (client, keyId: string, { window }: { window?: number }, self: Command) => {
+      const message = await new Writer(client, self).send("scheduleKeyDeletion", {
         keyId,
         pendingWindowInDays: window,
-        force,
       });
       await warnOfDeletion(client, message.keyId ?? keyId, self);
       return reply("ScheduleKeyDeletionResponse", message);
@@ -187,15 +181,10 @@ export const commands = [
   )
     .argument(...aliasArgument)
     .argument(...keyArgument)
-    .addOption(yesOption)
+    .addOptions([forceOption, yesOption])
     .call(
-      async (
-        client,
-        aliasName: string,
-        targetKeyId: string,
-        ...[options, self]: [PlanOptions, Command]
-      ) => {
-        await confirmAliasChange(client, { alias: aliasName, target: targetKeyId }, options);
+      async (client, aliasName: string, targetKeyId: string, ...[, self]: [object, Command]) => {
+        await passHazards(await findAliasHazards(client, aliasName, targetKeyId), self);
         const message = await new Writer(client, self).send("updateAlias", {
           aliasName,
           targetKeyId,
@@ -210,9 +199,9 @@ export const commands = [
 
   command("key alias delete", "delete an alias", example)
     .argument(...aliasArgument)
-    .addOption(yesOption)
-    .call(async (client, aliasName: string, options: PlanOptions, self: Command) => {
-      await confirmAliasChange(client, { alias: aliasName }, options);
+    .addOptions([forceOption, yesOption])
+    .call(async (client, aliasName: string, _options: object, self: Command) => {
+      await passHazards(await findAliasHazards(client, aliasName), self);
       const message = await new Writer(client, self).send("deleteAlias", { aliasName });
       return reply("DeleteAliasResponse", message, `Deleted ${aliasName}.`);
     }),
@@ -261,6 +250,7 @@ async function rotateKey(
   if (message.onlySecrets === true) {
     const warning = `Only the material for secrets was rotated, because ${keyId} has reached its limit of versions for applications. Automatic rotation still adds versions for them.`;
     printWarning(warning, self);
+    return reply("RotateKeyOnDemandResponse", message, { isFailure: true });
   }
   if (awaitedRegions.length === 0) return reply("RotateKeyOnDemandResponse", message);
   const output = reply("RotateKeyOnDemandResponse", { ...message, awaitedRegions });

@@ -154,6 +154,7 @@ async function list(
       json: { Leases: [], ...reply("ListLeasesResponse", listed).json },
       columns: ["Leases", ...leaseFields],
       verdict: { findings: findingsIn(listed), gaps: gapsOf(secretId, listed) },
+      isInformative: true,
     };
   }
   let findings = 0;
@@ -169,6 +170,7 @@ async function list(
     json: { Leases: results.flat(), Complete: gaps.length === 0 },
     columns: ["Leases", "Secret", ...leaseFields],
     verdict: { findings, gaps: [...gaps, ...unknown] },
+    isInformative: true,
   };
 }
 
@@ -245,7 +247,6 @@ async function revoke(
         ),
       ],
     },
-    isFailure: open.length > 0,
   };
 }
 

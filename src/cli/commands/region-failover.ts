@@ -9,6 +9,8 @@ import {
   untilComplete,
   describeConsulted,
   describeTornBatch,
+  findFailoverHazards,
+  findSwitchoverHazards,
 } from "../../features/replication/shared/region-moves.ts";
 import type {
   FailBackRequest,
@@ -18,13 +20,15 @@ import type {
 } from "../../generated/public-contract.ts";
 import { command } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
-import { isCallError, UsageError, CommandFailure } from "../core/errors.ts";
-import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
+import { isCallError, unlessDenied, UsageError } from "../core/errors.ts";
+import { passHazards } from "../core/hazards.ts";
+import { confirm, forceOption, planOptions, type PlanOptions } from "../core/input.ts";
 import { print, printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { findingLines } from "./doctor-region.ts";
 import { findingsText, onlyLinked } from "./region-rules.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { parsePrefix } from "../../contract/name-prefix.ts";
 import { MoveSource } from "./region-move-source.ts";
 
 interface MoveFlags extends PlanOptions {
@@ -45,7 +49,7 @@ const waitingHint = `If a secret keeps waiting, ${quotedCommand("doctor")} in th
 export const regionTimeout = { deadlineMs: 20_000 };
 
 const moveOptions = [
-  new Option("--prefix <prefix>", "only secrets whose names start with this"),
+  new Option("--prefix <prefix>", "only the secrets in this folder").argParser(parsePrefix),
   new Option("--secret <secret>", "only this secret").conflicts("prefix"),
   ...planOptions,
   new Option("--wait <duration>", "how long to wait for completion")
@@ -60,15 +64,10 @@ export const failoverCommands = [
     "--to eu-west-1",
   )
     .option("--to <region>", "the new primary region, if there are several others")
-    .addOptions(moveOptions)
-    .option("--force", "even if that region has errors that stop applications")
-    .call(async (client, flags: FailoverFlags & { readonly force?: true }, self: Command) => {
+    .addOptions([...moveOptions, forceOption])
+    .call(async (client, flags: FailoverFlags, self: Command) => {
       const { to = await onlyLinked(client) } = flags;
-      await reportReadiness(
-        client,
-        to,
-        flags.force === true || flags.dryRun === true ? "warn" : "fail",
-      );
+      await requireReadiness(client, to, self);
       using source = await MoveSource.open({ client, self, ...regionTimeout });
       // The successor rejects a switchover to itself, so every response is the source's.
       const send = (scope: FailBackRequest) =>
@@ -86,7 +85,7 @@ export const failoverCommands = [
   command("region failover", "promote replicas whose primary region is unavailable", "--dry-run")
     .option("--to <region>", "the region that takes over; default: the standby")
     .option("--from <region>", "the unavailable region, if there are several others")
-    .addOptions(moveOptions)
+    .addOptions([...moveOptions, forceOption])
     .run(async (flags: FailoverFlags, self: Command) => {
       const { otherRegions = [], ...first } = clientOptionsOf(self);
       let unreachable: Error | undefined;
@@ -96,7 +95,8 @@ export const failoverCommands = [
           const { region = "" } = await client.clusterStatus();
           const isMeant = flags.to === undefined ? await mayTakeOver(client) : region === flags.to;
           if (!isMeant) continue;
-          await printResult(client, await failOver(client, { ...flags, to: region }), self);
+          const judge = (plan: FailOverResponse) => requireCopy(client, plan, self);
+          await printResult(client, await failOver(client, { ...flags, to: region }, judge), self);
           return;
         } catch (error) {
           if (!isCallError(error) || error.code !== "unreachable") throw error;
@@ -163,14 +163,7 @@ async function alreadyActive(client: HoldfastClient, to: string): Promise<string
   return `${to} is the active region. To move the secrets here, run this command there.\n`;
 }
 
-const stopping = ["target_failing", "key_unusable"];
-
-/** A switchover is planned, so there is time to repair the other region first. */
-async function reportReadiness(
-  client: HoldfastClient,
-  to: string,
-  ifFailing: "warn" | "fail",
-): Promise<void> {
+async function requireReadiness(client: HoldfastClient, to: string, self: Command): Promise<void> {
   const readiness = await client.checkReadiness({ to }).catch((error: unknown) => {
     if (!isCallError(error)) throw error;
     printErr(`Readiness was not checked: ${oneLine(error.message)}\n`);
@@ -178,22 +171,29 @@ async function reportReadiness(
   // A region that has only replicas has nothing left to move.
   const findings = readiness?.findings.filter(({ kind }) => kind !== "only_replicas") ?? [];
   if (findings.length > 0) printErr(`${to} is NOT ready to take over:\n${findingsText(findings)}`);
-  if (ifFailing === "warn" || !findings.some(({ kind = "" }) => stopping.includes(kind))) return;
-  throw new CommandFailure(
-    "region_not_ready",
-    `Nothing was moved: ${to} has errors that stop applications`,
-    "Fix them, or add --force.",
-  );
+  await passHazards(findSwitchoverHazards(to, findings), self);
+}
+
+async function requireCopy(
+  client: HoldfastClient,
+  plan: FailOverResponse,
+  self: Command,
+): Promise<void> {
+  const { prefix, secret } = self.opts<MoveFlags>();
+  if (prefix || secret) return;
+  const links = await unlessDenied(client.listRegions({}));
+  await passHazards(findFailoverHazards(plan, links ?? { identityHome: plan.from }), self);
 }
 
 async function failOver(
   client: HoldfastClient,
   flags: FailoverFlags & { readonly to: string; readonly isStolen?: true },
+  judge?: Move<FailOverResponse>["judge"],
 ): Promise<Output> {
   const { to, from } = flags;
   const send = (scope: FailBackRequest) => client.failOver({ from, ...scope });
   const plan = await send({ ...scopeOf(flags), dryRun: true });
-  const moved = await move(flags, { to, plan, send });
+  const moved = await move(flags, { to, plan, send, judge });
   const after = consultedText(moved, flags.dryRun ? "would be" : "were") + problemsText(moved);
   const losses = lossText(moved) + (flags.isStolen ? "" : orphansText(moved));
   const advice = balancerText(flags, moved) + standInText(moved);
@@ -237,14 +237,17 @@ interface Move<Response> {
   readonly to: string;
   readonly plan: Response;
   readonly send: (scope: FailBackRequest) => Promise<Response>;
+  /** Throws for a hazard of the plan, which the operator has seen by then. */
+  readonly judge?: ((plan: Response) => Promise<void>) | undefined;
 }
 
 /** Prints the plan, also with `--yes`, and carries it out once it is confirmed. */
 async function move<Response extends Moved>(
   flags: MoveFlags,
-  { to, plan, send }: Move<Response>,
+  { to, plan, send, judge }: Move<Response>,
 ): Promise<Response> {
   printErr(planText(flags, plan));
+  await judge?.(plan);
   if (flags.dryRun === true) return { ...plan, secrets: plan.secrets ?? 0 };
   if (to !== "") {
     printErr(`${oneLine(to)} will take over. Secrets: ${formatPlannedCount(plan)}.\n`);
@@ -282,7 +285,10 @@ function movedText({ dryRun }: MoveFlags, response: Moved, to: string): string {
   const { secrets = 0, complete } = response;
   if (secrets === 0 && complete === true) {
     const hasProblems = "problems" in response && response.problems.length > 0;
-    return hasProblems ? "No secret was moved.\n" : "Nothing to do: no secret is left to move.\n";
+    // A failover also moves the identities, and the lost region may have secrets that never came.
+    return hasProblems || "consulted" in response
+      ? "No secret was moved.\n"
+      : "Nothing to do: no secret is left to move.\n";
   }
   const waiting = "waiting" in response ? response.waiting : [];
   const left = waiting.map((name) => `Waiting for its replica: ${name}\n`).join("");

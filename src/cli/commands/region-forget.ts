@@ -7,11 +7,11 @@ import type { ForgetRegionResponse } from "../../generated/public-contract.ts";
 import { command } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
-import { reply, type Output } from "../core/output.ts";
+import { printWarning, reply, type Output } from "../core/output.ts";
 import { failOverFromStolen, regionTimeout } from "./region-failover.ts";
 import { unlinkedFollowers } from "../../features/replication/shared/region-moves.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { arnsStopWorking, describeUsedKeys } from "./used-keys.ts";
+import { listUsedKeys } from "./used-keys.ts";
 
 export const forgetCommand = command(
   "region forget",
@@ -29,12 +29,13 @@ export const forgetCommand = command(
   .call(async (client, region: string, options: PlanOptions & { stolen?: true }, self: Command) => {
     const { dryRun, stolen } = options;
     const plan = await client.forgetRegion({ region, stolen, dryRun: true });
-    const lost = `A version that only ${region} has is lost with it.`;
-    const keys = await describeUsedKeys(
-      client,
-      plan.standsIn ? lost : `${lost} ${arnsStopWorking(region)}`,
-    );
-    if (keys !== undefined) printErr(`${keys}\n`);
+    const keys = await listUsedKeys(client);
+    if (keys !== "") {
+      printWarning(
+        `Applications use ${keys}. A version that only ${region} has is lost with it.`,
+        self,
+      );
+    }
     if (dryRun === true) return outputOf(region, plan, options);
     const isKept = stolen ?? plan.standsIn;
     await confirm(

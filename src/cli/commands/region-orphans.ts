@@ -3,17 +3,14 @@ import { Option, type Command } from "commander";
 import { collect, command, group } from "../core/command.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { AdoptOrphanResponse } from "../../generated/public-contract.ts";
-import {
-  planOptions,
-  confirmPlan,
-  type PlanOptions,
-  confirm,
-  isInteractive,
-} from "../core/input.ts";
+import { hazard } from "../../contract/hazards.ts";
+import { passHazards } from "../core/hazards.ts";
+import { confirmPlan, forceOption, planOptions, type PlanOptions } from "../core/input.ts";
 import {
   relatedWarning,
   adoptedLine,
   changedSince,
+  findAdoptionHazards,
   orphanGroups,
 } from "../../features/replication/shared/orphan-groups.ts";
 import { withShares } from "../../features/environments/shared/shares.ts";
@@ -28,7 +25,6 @@ import { consentTo, writeSecret } from "../changes/effect.ts";
 interface OrphanFlags extends PlanOptions {
   readonly prefix?: readonly string[];
   readonly label?: string;
-  readonly force?: true;
 }
 
 const idHelp = 'the ID from "region orphans list", quoted';
@@ -68,8 +64,7 @@ export const orphanCommands = [
         "the new version's staging label; AWSCURRENT by default",
       ).conflicts("prefix"),
     )
-    .option("--force", "with --prefix, also replace what has changed since")
-    .addOptions(planOptions)
+    .addOptions([forceOption, ...planOptions])
     .call(async (client, id: string | undefined, flags: OrphanFlags, self: Command) => {
       requireChoice(id, flags);
       return id === undefined
@@ -104,10 +99,10 @@ async function adoptOne(
 ): Promise<Output> {
   const { label, dryRun } = options;
   const plan = await client.adoptOrphan({ id, label, dryRun: true });
-  for (const warning of plan.warnings) {
-    printWarning(`${warning} Repeat it first, or more callers may read this value.`, self);
-  }
-  if (plan.warnings.length > 0 && isInteractive(self)) await confirm(options, "yes");
+  await passHazards(
+    plan.warnings.map((fact) => hazard("orphan_outdated", { fact })),
+    self,
+  );
   const message =
     dryRun === true ? plan : await writeSecret(client, "adoptOrphan", { id, label }, self);
   const has = dryRun === true ? "would have" : "has";
@@ -117,7 +112,7 @@ async function adoptOne(
 
 async function adoptFolders(
   client: HoldfastClient,
-  { prefix: prefixes, force, dryRun, yes }: OrphanFlags,
+  { prefix: prefixes, dryRun, yes }: OrphanFlags,
   self: Command,
 ): Promise<Output> {
   const plan = await client.adoptOrphan({ prefixes, dryRun: true }).catch((error: unknown) => {
@@ -128,7 +123,7 @@ async function adoptFolders(
   });
   const { effect, changes, related, left } = plan;
   const warnings = [...plan.warnings, relatedWarning(related)];
-  const failure = failureOf(plan, { force });
+  const failure = describeBreak(plan);
   const mustConfirm = !failure && !(yes ?? dryRun);
   const shown = { effect, changed: [], lines: changes.map(adoptedLine), warnings, mustConfirm };
   if (failure) {
@@ -136,7 +131,8 @@ async function adoptFolders(
     printEachWarning(warnings, self);
     throw failure;
   }
-  const { shares, lines, writer } = await consentTo(client, shown, self);
+  const hazards = findAdoptionHazards(changes);
+  const { shares, lines, writer } = await consentTo(client, { ...shown, hazards }, self);
   const adopt = () => writer.send("adoptOrphan", { prefixes, forced: changedSince(changes) });
   const result = dryRun ? plan : { ...(await withShares(client, shares, adopt)), effect };
   const summary = `Changes ${dryRun ? "that would be " : ""}adopted as one batch: ${result.changes.length}`;
@@ -145,21 +141,11 @@ async function adoptFolders(
 }
 
 /** The server rejects the same plans, but only after the operator has confirmed. */
-function failureOf(
-  { effect, changes }: AdoptOrphanResponse,
-  { force }: { readonly force: true | undefined },
-): CommandFailure | undefined {
+function describeBreak({ effect }: AdoptOrphanResponse): CommandFailure | undefined {
   const broken = effect && breakMessage(effect);
-  if (broken !== undefined) {
-    const remedy = `Nothing was adopted. If ${quotedCommand("region orphans list")} has what is missing, add its folder with another --prefix. If a lost change is the cause, name the other secrets with --prefix, or drop that one with ${quotedCommand("region orphans delete", { prefix: "NAME" })}.`;
-    return new CommandFailure("environments_broken", broken, remedy);
-  }
-  if (force || changedSince(changes).length === 0) return undefined;
-  return new CommandFailure(
-    "orphans_changed_since",
-    "Nothing was adopted, because some secrets have changed since their writes were lost",
-    `Add --force to replace those changes, which stay in the secrets' history. To keep one, first delete its orphans and the rest of its batch, which ${quotedCommand("region orphans delete", { prefix: "NAME", dryRun: true })} names.`,
-  );
+  if (broken === undefined) return undefined;
+  const remedy = `Nothing was adopted. If ${quotedCommand("region orphans list")} has what is missing, add its folder with another --prefix. If a lost change is the cause, name the other secrets with --prefix, or drop that one with ${quotedCommand("region orphans delete", { prefix: "NAME" })}.`;
+  return new CommandFailure("environments_broken", broken, remedy);
 }
 
 async function deleteFolders(

@@ -1,18 +1,21 @@
 // `holdfast region`: preparing for the loss of a region with protect, readiness and stand-in.
 import { setTimeout as pause } from "node:timers/promises";
-import { Option } from "commander";
-import { oneLine, printable, printErr } from "../../base/terminal.ts";
+import { Option, type Command } from "commander";
+import { printable, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
+import { hazard } from "../../contract/hazards.ts";
 import { readinessVerdict } from "../../contract/health/readiness-checks.ts";
 import type { CheckReadinessResponse, ReadinessFinding } from "../../generated/public-contract.ts";
 import { collectTag, command, group, type CliCommand, type KeyValue } from "../core/command.ts";
 import { CommandFailure, isCallError, unlessDenied, UsageError } from "../core/errors.ts";
-import { confirm, yesOption, type PlanOptions } from "../core/input.ts";
-import { reply, type Output } from "../core/output.ts";
+import { passHazards } from "../core/hazards.ts";
+import { confirm, forceOption, yesOption, type PlanOptions } from "../core/input.ts";
+import { printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
-import { describeStopped } from "../../features/replication/shared/stopped-environments.ts";
-import { arnsStopWorking, confirmDespite, describeUsedKeys } from "./used-keys.ts";
+import { formatPrefix, parsePrefix } from "../../contract/name-prefix.ts";
+import { findStoppedEnvironments } from "../../features/replication/shared/stopped-environments.ts";
+import { listUsedKeys } from "./used-keys.ts";
 
 interface RuleFlags {
   readonly to?: string;
@@ -26,7 +29,7 @@ const scanTimeout = { deadlineMs: 30_000 };
 const ruleExample = "--to eu-west-1 --prefix prod/";
 const ruleOptions = [
   new Option("--to <region>", "the region that holds the replicas, if there are several others"),
-  new Option("--prefix <prefix>", "only secrets whose names start with this"),
+  new Option("--prefix <prefix>", "only the secrets in this folder"),
   new Option("--tag <key=value>", "only secrets with this tag; repeatable").argParser(collectTag),
 ];
 
@@ -41,7 +44,7 @@ export const ruleCommands = [
     .call(protect, scanTimeout),
 
   command("region unprotect", "remove a rule, and the replicas that only it requires", ruleExample)
-    .addOptions([...ruleOptions, yesOption])
+    .addOptions([...ruleOptions, forceOption, yesOption])
     .call(unprotect, scanTimeout),
 
   command("region rules", "list this region's protection rules and stand-ins", "").call(
@@ -49,7 +52,7 @@ export const ruleCommands = [
       const message = await client.listProtection({});
       const lines = message.rules.map(({ to = "", prefix = "", tags }) => {
         const flags = tags.map(({ key = "", value = "" }) => ` --tag ${quoted(`${key}=${value}`)}`);
-        return `--to ${to}${prefix === "" ? "" : ` --prefix ${quoted(prefix)}`}${flags.join("")}`;
+        return `--to ${to}${prefix === "" ? "" : ` --prefix ${quoted(formatPrefix(prefix))}`}${flags.join("")}`;
       });
       const others = message.standsInFor.map((each) => `\nThis region stands in for ${each}.`);
       const text = (lines.join("\n") || "There are no rules.") + others.join("");
@@ -67,10 +70,9 @@ export const ruleCommands = [
     .call(async (client, flags: { to?: string; maxLag?: number }) => {
       const { to = await standbyOf(client), maxLag } = flags;
       const message = await client.checkReadiness({ to, maxLagSeconds: maxLag });
-      const { ready = false, findings } = message;
       const text = readinessText(message);
-      const verdict = readinessVerdict(findings);
-      return reply("CheckReadinessResponse", message, { text, verdict, isFailure: !ready });
+      const verdict = readinessVerdict(message.findings);
+      return reply("CheckReadinessResponse", message, { text, verdict });
     }, scanTimeout),
 
   group("region stand-in", "accept requests that are addressed to another region"),
@@ -86,12 +88,13 @@ function standInCommand(verb: "enable" | "disable", description: string): CliCom
   const enabled = verb === "enable";
   return command(`region stand-in ${verb}`, description, "us-east-1")
     .argument("<region>", "the region that applications are configured for")
-    .addOptions(enabled ? [] : [yesOption])
-    .call(async (client, region: string, options: PlanOptions) => {
+    .addOptions(enabled ? [] : [forceOption, yesOption])
+    .call(async (client, region: string, _options: object, self: Command) => {
       const before = enabled ? undefined : await unlessDenied(client.listProtection({}));
       if (before?.standsInFor.includes(region) === false) await requireLinked(client, [region]);
       else if (!enabled) {
-        await confirmDespite(await describeUsedKeys(client, arnsStopWorking(region)), options);
+        const keys = await listUsedKeys(client);
+        await passHazards(keys ? [hazard("key_arns_in_use", { keys, region })] : [], self);
       }
       const text = `This region ${enabled ? "accepts" : "rejects"} requests addressed to ${region}.`;
       return reply("SetStandInResponse", await client.setStandIn({ region, enabled }), text);
@@ -142,7 +145,9 @@ async function protect(
   client: HoldfastClient,
   flags: RuleFlags & { readonly wait: number },
 ): Promise<Output> {
-  const { to = await onlyLinked(client), prefix, tag: tags, wait } = flags;
+  const { to = await onlyLinked(client), prefix: typed = "", tag: tags, wait } = flags;
+  const prefix = parsePrefix(typed);
+  if (prefix === `${typed}/`) await requireFolder(client, typed);
   const added = await client.protectRegion({ to, prefix, tags });
   const rule = added.added === true ? "Added the rule.\n" : "The rule already exists.\n";
   if (wait === 0) return reply("ProtectRegionResponse", added, rule);
@@ -158,13 +163,28 @@ async function protect(
   return reply("CheckReadinessResponse", message, { text, isFailure });
 }
 
-async function unprotect(client: HoldfastClient, flags: RuleFlags & PlanOptions): Promise<Output> {
+/** A rule may precede its secrets, so nothing else would reveal a prefix that is no folder. */
+async function requireFolder(client: HoldfastClient, name: string): Promise<void> {
+  const found = await unlessDenied(client.listFolder({ prefix: `${name}/`, maxResults: 1 }));
+  if (!found || found.isPartial || found.folders.length + found.secretList.length > 0) return;
+  throw new UsageError(
+    `${name}/ has no secrets: write ${name}/ for that folder, or ${name}* for all names that start so`,
+  );
+}
+
+async function unprotect(
+  client: HoldfastClient,
+  flags: RuleFlags & PlanOptions,
+  self: Command,
+): Promise<Output> {
   const { to = await onlyLinked(client), prefix, tag: tags } = flags;
-  const rule = { to, prefix, tags };
-  const warning = await client
-    .planUnprotectRegion(rule)
-    .then((plan) => describeStopped(to, plan), describeFailedPlan);
-  if (warning !== undefined) printErr(`Warning: ${oneLine(warning)}\n`);
+  const rule = { to, prefix: prefix && parsePrefix(prefix), tags };
+  const plan = await unlessDenied(client.planUnprotectRegion(rule)).catch((error: unknown) => {
+    // No failure of the plan may prevent the removal. The removal itself reports a denial.
+    if (!isCallError(error)) throw error;
+    printWarning(`Could not check which environments would stop. ${error.message}`, self);
+  });
+  await passHazards(plan ? findStoppedEnvironments(to, plan) : [], self);
   await confirm(flags, to, `The replicas of this rule in ${to} would be deleted.`);
   const message = await client.unprotectRegion(rule);
   const isFailure = message.removed !== true;
@@ -172,13 +192,6 @@ async function unprotect(client: HoldfastClient, flags: RuleFlags & PlanOptions)
     ? `There is no such rule. ${quotedCommand("region rules")} lists them.`
     : `Removed the rule. Its replicas in ${to} are deleted in the background.`;
   return reply("UnprotectRegionResponse", message, { text, isFailure, isUnmatched: true });
-}
-
-/** No failure of the plan may prevent the removal. The removal itself reports a denial. */
-function describeFailedPlan(error: unknown): string | undefined {
-  if (!isCallError(error)) throw error;
-  if (error.code === "access_denied") return undefined;
-  return `Could not check which environments would stop. ${error.message}`;
 }
 
 /** Waiting cannot resolve `blockers`. `obstacles` explain why a wait does not finish. */

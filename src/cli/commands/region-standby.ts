@@ -7,11 +7,12 @@ import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import type { JoinRegionResponse } from "../../generated/public-contract.ts";
 import { givenSettings, settingsOf } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
+import { passHazards } from "../core/hazards.ts";
 import { confirmPlan, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { namedProfile, readProfiles, requireProfile } from "../core/profiles.ts";
 import { readinessText } from "./region-rules.ts";
-import { describeKeysOfFollower } from "./used-keys.ts";
+import { findFollowerHazards } from "./used-keys.ts";
 
 /** The region that issued a standby's token; undefined for any other token. */
 export async function standbyInviter(ticket: string): Promise<string | undefined> {
@@ -36,11 +37,11 @@ export async function joinAsStandby(
   const { region = "", identityHome, regions } = await client.listRegions({}).catch(explain);
   const link = regions.find((each) => each.region === active);
   const isFollowing = identityHome === active && link?.sharesIdentities === true;
-  const keys = isFollowing ? undefined : await describeKeysOfFollower(client, active);
+  // A region that is linked again, as after a restore, has the same keys as the active one.
+  if (link === undefined) await passHazards(await findFollowerHazards(client, active), self);
   const plan = [
     `${region} will receive every secret of ${active}, and only the active region will create secrets.`,
     ...(isFollowing ? [] : await followPlan(client, active)),
-    ...(keys === undefined ? [] : [keys]),
     `The secrets that ${region} already has stay, and get no replica by this set-up. The policies of ${active} decide who reads them.`,
   ];
   await confirmPlan(plan.join("\n"), self.opts<PlanOptions>());

@@ -6,12 +6,13 @@ import { oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { command, group, lifetimeOption } from "../core/command.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
+import { passHazards, sendPastHazards } from "../core/hazards.ts";
 import {
   confirmPlan,
   planOptions,
   yesOption,
   type PlanOptions,
-  isInteractive,
+  forceOption,
 } from "../core/input.ts";
 import { printWarning, reply } from "../core/output.ts";
 import { failoverCommands, regionTimeout } from "./region-failover.ts";
@@ -26,7 +27,7 @@ import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { orphanCommands } from "./region-orphans.ts";
 import { silentLink } from "../../contract/health/links.ts";
 import { arrangeBySituation } from "./situations.ts";
-import { confirmDespite, describeKeysOfFollower } from "./used-keys.ts";
+import { findFollowerHazards } from "./used-keys.ts";
 
 const declared = [
   command("region status", "list the linked regions and their replication lag", "").call(
@@ -64,13 +65,12 @@ const declared = [
   command("region join", "link this region to the one that issued a peering token", "hfr_…")
     .argument("<token>", `the output of ${quotedCommand("region invite")} in the other region`)
     .option("--follow", "also replace this region's identities with that region's")
-    .addOption(yesOption)
+    .addOptions([forceOption, yesOption])
     .call(
       async (client, ticket: string, { follow }: { follow?: true }, self: Command) => {
         const active = await standbyInviter(ticket);
         if (active !== undefined) return joinAsStandby(client, { ticket, active }, self);
-        const keys = follow && (await describeKeysOfFollower(client, "the other region"));
-        await confirmDespite(keys, self.opts<PlanOptions>());
+        if (follow) await confirmFollowing(client, "the other region", self);
         const message = await client.joinRegion({ ticket });
         const { region = "" } = message;
         const { waiting } = follow ? await followInviter(client, region) : {};
@@ -107,7 +107,9 @@ const declared = [
       const lines = [
         `Replicas that differed: ${message.repaired ?? 0}`,
         ...(message.repaired
-          ? [`They are being repaired. ${quotedCommand("region status")} shows whether that fails.`]
+          ? [
+              `They are being repaired, so compare again. ${quotedCommand("region status")} shows whether that fails.`,
+            ]
           : []),
         ...message.stranded.map((each) => `Replica that receives no updates: ${each}`),
         ...(message.stranded.length > 0
@@ -122,8 +124,6 @@ const declared = [
       return reply("CompareRegionResponse", message, {
         text: lines.join("\n"),
         verdict: { findings: (message.repaired ?? 0) + open, gaps },
-        // Replicas that differed are being repaired. The others need a decision.
-        isFailure: open > 0,
       });
     }, regionTimeout),
 
@@ -170,38 +170,38 @@ const declared = [
     "replace this region's identities with another's and keep them in sync",
     "us-east-1",
   )
-    .details(
-      "On a terminal it shows a plan and prompts first. Elsewhere it prompts only if applications use keys here.",
-    )
     .argument("<region>", "the region that manages them; this region's own name stops following")
-    .option("--force", "even if this region manages identities for others")
-    .addOptions(planOptions)
-    .call(
-      async (client, region: string, options: PlanOptions & { force?: true }, self: Command) => {
-        const keys = await describeKeysOfFollower(client, region);
-        const planOf = async () => [...(await followPlan(client, region)), ...(keys ? [keys] : [])];
-        if (options.dryRun === true) {
-          const plan = await planOf();
-          return { json: { Plan: plan }, text: plan.join("\n") };
-        }
-        if (isInteractive(self)) await confirmPlan((await planOf()).join("\n"), options);
-        else await confirmDespite(keys, options);
-        const { message, waiting } = await followIdentities(client, {
-          region,
-          force: options.force,
-        });
-        // Scripts may follow first and share afterwards, so this is not a failure.
-        if (waiting) printWarning(waiting.join(". "), self);
-        const text = waiting ? `Waiting for the identities of ${region}.` : followedText(region);
-        return reply("FollowIdentitiesResponse", message, text);
-      },
-      regionTimeout,
-    ),
+    .addOptions([forceOption, ...planOptions])
+    .call(async (client, region: string, options: PlanOptions, self: Command) => {
+      const plan = await confirmFollowing(client, region, self);
+      if (options.dryRun === true) return { json: { Plan: plan }, text: plan.join("\n") };
+      const { message, waiting } = await sendPastHazards(
+        ({ force }) => followIdentities(client, { region, force: force || undefined }),
+        self,
+      );
+      // Scripts may follow first and share afterwards, so this is not a failure.
+      if (waiting) printWarning(waiting.join(". "), self);
+      const text = waiting ? `Waiting for the identities of ${region}.` : followedText(region);
+      return reply("FollowIdentitiesResponse", message, text);
+    }, regionTimeout),
 
   ...orphanCommands,
 ];
 
 export const commands = arrangeBySituation("region", declared);
+
+/** Returns the plan, which a dry run prints itself. */
+async function confirmFollowing(
+  client: HoldfastClient,
+  source: string,
+  self: Command,
+): Promise<string[]> {
+  await passHazards(await findFollowerHazards(client, source), self);
+  const plan = await followPlan(client, source);
+  const { dryRun, yes } = self.opts<PlanOptions>();
+  if (!(dryRun ?? yes)) await confirmPlan(plan.join("\n"), {});
+  return plan;
+}
 
 /** `waiting` is set if the other region does not share its identities, so that none will arrive. */
 async function followIdentities(

@@ -1,32 +1,31 @@
-// Starts or repeats a rotation for a command, after it has shown the objections to that.
-import { Option, type Command } from "commander";
+// Starts or repeats a rotation for a command, unless an objection to that is a hazard.
+import type { Command } from "commander";
 import type { HoldfastClient, RequestTo } from "../../client/client.ts";
-import { concernsRetry, isOpenObjection } from "../../features/rotation/shared/objections.ts";
-import type { RotationFinding } from "../../generated/public-contract.ts";
-import { isCallError } from "../core/errors.ts";
-import { confirm, mayPrompt, yesOption } from "../core/input.ts";
-import { printWarning, reply, type Output } from "../core/output.ts";
+import type { Hazard } from "../../contract/hazards.ts";
+import {
+  describeUnchecked,
+  findRotationHazards,
+  lacksCheck,
+  type Start,
+} from "../../features/rotation/shared/rotation-hazards.ts";
 import { Writer } from "../changes/writer.ts";
+import { isCallError } from "../core/errors.ts";
+import { passHazards } from "../core/hazards.ts";
+import { reply, type Output } from "../core/output.ts";
 
 /** A rotation function's check may wait 30 seconds for a database. */
 export const checkDeadline = { deadlineMs: 45_000 };
 
-export const rotateOptions = [
-  new Option("--force", "rotate in a restored region that has not caught up with the others"),
-  yesOption,
-];
-
-/** A person is asked if there is an objection. A script gets a warning. */
 export async function rotate(
   client: HoldfastClient,
   request: RequestTo<"RotateSecret">,
   self: Command,
 ): Promise<Output> {
-  const { secretId, rotationLambdaArn, rotateImmediately } = request;
-  const check = { secretId, rotationLambdaArn, copiesOnly: true, objectionsOnly: true };
-  const hasObjection = await warnOfObjections(client, check, self);
-  if (hasObjection && rotateImmediately !== false && mayPrompt(self)) await confirm({}, "yes");
-  const requireRelinked = self.opts()["force"] !== true;
+  const start = request.rotateImmediately === false ? "later" : "now";
+  const hazards = await findHazards(client, request, start);
+  const { force } = await passHazards(hazards, self);
+  // A restored region that has not caught up is one of the objections that the caller has accepted.
+  const requireRelinked = hazards.length === 0 && !force;
   const writer = new Writer(client, self);
   return reply(
     "RotateSecretResponse",
@@ -40,9 +39,7 @@ export async function retry(
   secretId: string,
   self: Command,
 ): Promise<Output> {
-  const check = { secretId, copiesOnly: true, objectionsOnly: true };
-  const hasObjection = await warnOfObjections(client, check, self, concernsRetry);
-  if (hasObjection && mayPrompt(self)) await confirm({}, "yes");
+  await passHazards(await findHazards(client, { secretId }, "retry"), self);
   return reply("RetryRotationResponse", await client.retryRotation({ secretId }));
 }
 
@@ -55,29 +52,25 @@ const interruptions = [
   "index_rebuilding",
 ];
 
-/**
- * Prints the objections and what could not be searched, and returns whether there is an objection.
- * The command's own call reports what is wrong with the secret, or with the caller's rights.
- */
-export async function warnOfObjections(
+/** The command's own call reports what is wrong with the secret, or with the right to rotate it. */
+async function findHazards(
   client: HoldfastClient,
-  request: RequestTo<"CheckRotation">,
-  self: Command,
-  isRelevant: (finding: RotationFinding) => boolean = () => true,
-): Promise<boolean> {
+  { secretId, rotationLambdaArn }: RequestTo<"RotateSecret">,
+  start: Start,
+): Promise<readonly Hazard[]> {
   try {
-    const checks = [{ action: "holdfast:CheckRotation", resource: request.secretId }];
-    if ((await client.checkPermissions({ checks })).allowed[0] !== true) return false;
-    const { findings } = await client.checkRotation(request);
-    const shown = findings.filter((each) => each.verdict !== "works" && isRelevant(each));
-    for (const { sentence } of shown) printWarning(String(sentence), self);
-    // A copy of the previous credential can fail the check without being an objection.
-    return shown.some((each) => isOpenObjection(each) || each.verdict === "fails");
+    const own = start === "retry" ? "holdfast:RetryRotation" : "secretsmanager:RotateSecret";
+    const checks = [own, "holdfast:CheckRotation"].map((action) => ({
+      action,
+      resource: secretId,
+    }));
+    const [mayRotate, mayCheck] = (await client.checkPermissions({ checks })).allowed;
+    if (!mayCheck) return mayRotate ? describeUnchecked(secretId, lacksCheck, start) : [];
+    const request = { secretId, rotationLambdaArn, objectionsOnly: true };
+    return findRotationHazards(secretId, (await client.checkRotation(request)).findings, start);
   } catch (error) {
     if (!isCallError(error) || error.code === "unreachable") throw error;
-    if (interruptions.includes(error.code)) {
-      printWarning(`The objections to this rotation were not checked. ${error.message}`, self);
-    }
-    return false;
+    if (!interruptions.includes(error.code)) return [];
+    return describeUnchecked(secretId, error.message, start);
   }
 }

@@ -1,19 +1,20 @@
 // `holdfast rotation`: the state of rotations, recovery of failed ones, and rotation functions.
 import { Option, type Command } from "commander";
 import { functionNameIn } from "../../base/arn.ts";
+import type { HoldfastClient } from "../../client/client.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { engineNames } from "../../features/environments/shared/engines.ts";
 import type { DescribeRotationResponse, RotationMoment } from "../../generated/public-contract.ts";
 import { collect, command, group, secretArgument, wholeNumber } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
-import { UsageError } from "../core/errors.ts";
-import { environmentOption, planOptions, readText, yesOption } from "../core/input.ts";
-import { isStructured, reply } from "../core/output.ts";
+import { isCallError, UsageError } from "../core/errors.ts";
+import { environmentOption, forceOption, planOptions, readText, yesOption } from "../core/input.ts";
+import { isStructured, printWarning, reply } from "../core/output.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
 import { days } from "../core/time.ts";
 import type { EnvironmentOptions } from "../environment/session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
-import { checkDeadline, retry, warnOfObjections } from "./rotate.ts";
+import { checkDeadline, retry } from "./rotate.ts";
 import type { RotationFinding } from "../../generated/public-contract.ts";
 import { advisoryWarning, isOpenObjection } from "../../features/rotation/shared/objections.ts";
 
@@ -88,9 +89,7 @@ export const commands = [
     .argument(...secretArgument)
     .call(async (client, secretId: string, _options: object, self: Command) => {
       const message = await client.describeRotation({ secretId });
-      if (message.rotationLambdaArn !== undefined) {
-        await warnOfObjections(client, { secretId, copiesOnly: true }, self);
-      }
+      if (message.rotationLambdaArn !== undefined) await warnOfObjections(client, secretId, self);
       return reply("DescribeRotationResponse", message, rotationText(message));
     }),
 
@@ -118,38 +117,22 @@ export const commands = [
   command("rotation check", "test a rotation's prerequisites without changing anything", "prod/db")
     .argument(...secretArgument)
     .option("--function <function>", "the function to test; the secret's own by default")
-    .option("--strict", "also exit with 1 if a step could not be tried")
-    .call(
-      async (
-        client,
-        secretId: string,
-        options: { function?: string; strict?: true },
-        self: Command,
-      ) => {
-        const message = await client.checkRotation({
-          secretId,
-          rotationLambdaArn: options.function,
-        });
-        const fails = message.findings.some(({ verdict }) => verdict === "fails");
-        const isIncomplete = !fails && message.findings.some(({ verdict }) => verdict !== "works");
-        if (isIncomplete) {
-          printErr(
-            "Warning: the check is incomplete. Nothing failed, but the rotation is not guaranteed: " +
-              'read the "untried" findings.\n',
-          );
-        }
-        if (!isStructured(self)) adviseOnObjections(message.findings);
-        return reply("CheckRotationResponse", message, {
-          columns: ["Findings", "Verdict", "Sentence"],
-          isFailure: fails || (isIncomplete && options.strict === true),
-        });
-      },
-      checkDeadline,
-    ),
+    .details("Exits with 1 if a step fails or could not be tried, or if there is an objection.")
+    .call(async (client, secretId: string, options: { function?: string }, self: Command) => {
+      const message = await client.checkRotation({
+        secretId,
+        rotationLambdaArn: options.function,
+      });
+      if (!isStructured(self)) adviseOnObjections(message.findings);
+      return reply("CheckRotationResponse", message, {
+        columns: ["Findings", "Verdict", "Sentence"],
+        isFailure: message.findings.some(({ verdict }) => verdict !== "works"),
+      });
+    }, checkDeadline),
 
   command("rotation retry", "resume a waiting, failed or cancelled rotation now", "prod/db")
     .argument(...secretArgument)
-    .addOption(yesOption)
+    .addOptions([yesOption, forceOption])
     .call(
       (client, secretId: string, _options: object, self: Command) => retry(client, secretId, self),
       checkDeadline,
@@ -261,6 +244,24 @@ function daysOf(count: number | undefined): string | undefined {
 
 function timeOf(date: number | undefined): string | undefined {
   return date === undefined ? undefined : new Date(date).toISOString();
+}
+
+/** The settings are shown even to a caller who may not check the rotation. */
+async function warnOfObjections(
+  client: HoldfastClient,
+  secretId: string,
+  self: Command,
+): Promise<void> {
+  const checks = [{ action: "holdfast:CheckRotation", resource: secretId }];
+  if ((await client.checkPermissions({ checks })).allowed[0] !== true) return;
+  try {
+    const { findings } = await client.checkRotation({ secretId, copiesOnly: true });
+    const open = findings.filter(({ verdict }) => verdict !== "works");
+    for (const { sentence } of open) printWarning(String(sentence), self);
+  } catch (error) {
+    if (!isCallError(error)) throw error;
+    printWarning(`The objections to this rotation were not checked. ${error.message}`, self);
+  }
 }
 
 function adviseOnObjections(findings: readonly RotationFinding[]): void {

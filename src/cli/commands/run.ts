@@ -49,7 +49,7 @@ export const commands = [
     .option("--project <file>", "use this file instead of the nearest holdfast.yaml")
     .option("--no-project", "do not look for holdfast.yaml")
     .option("--from <secret>", "set a variable for each key of a JSON secret; repeatable", collect)
-    .option("--from-prefix <prefix>", "the same for each secret with a prefix; repeatable", collect)
+    .option("--from-prefix <prefix>", "the same for each secret in a folder; repeatable", collect)
     .option("--env <variable=reference>", "set one variable; repeatable", collectVariable)
     .option("--env-file <file>", "a .env file, whose values may be references; repeatable", collect)
     .option(

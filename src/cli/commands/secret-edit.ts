@@ -15,14 +15,11 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { describeIfAllowed, isLeased } from "../../contract/skip-leased.ts";
 import { collect, command, secretArgument } from "../core/command.ts";
 import { CommandFailure, isCallError, reportFailure, UsageError } from "../core/errors.ts";
-import {
-  newlineWarning,
-  promptForValues,
-  readValue,
-  splitAssignment,
-} from "../core/typed-values.ts";
+import { promptForValues, readValue, splitAssignment } from "../core/typed-values.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { hazard } from "../../contract/hazards.ts";
+import { passHazards } from "../core/hazards.ts";
 import { writeSecret } from "./write-secret.ts";
 import { yesOption } from "../core/input.ts";
 
@@ -96,16 +93,8 @@ async function setKeys(
   if (base.versionId === undefined && secretId.endsWith("/")) {
     throw new CommandFailure("secret_not_found", `${secretId} names a folder`, instead);
   }
-  for (const key of assignments.filter((each) => !each.includes("="))) {
-    const warning = newlineWarning(values.get(key) ?? "");
-    if (warning !== undefined) printWarning(warning, self);
-  }
   if (base.versionId === undefined && (await isFolder(client, secretId))) {
-    const folder = folderNamed(secretId);
-    printWarning(
-      `${folder} is a folder. This creates a separate secret, and changes none of the folder's. ${instead}`,
-      self,
-    );
+    await passHazards([hazard("secret_beside_folder", { folder: folderNamed(secretId) })], self);
   }
   const fields = requireFields(base);
   const changes = new Map<string, string | undefined>();
@@ -130,7 +119,7 @@ async function isFolder(client: HoldfastClient, name: string): Promise<boolean> 
     const { folders, secretList } = await client.listFolder({ prefix: folderNamed(name) });
     return folders.length + secretList.length > 0;
   } catch (error) {
-    // It only decides a warning, so it must not fail the command.
+    // A caller who cannot list the folder may still create a secret.
     if (isCallError(error)) return false;
     throw error;
   }

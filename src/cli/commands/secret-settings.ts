@@ -3,12 +3,19 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import type { ReplicaRegion, RotationRules } from "../../generated/public-contract.ts";
 import { collectTag, command, group, secretArgument, type KeyValue } from "../core/command.ts";
 import { unlessDenied, UsageError } from "../core/errors.ts";
-import { policyOption, readPolicy, warnOfPolicy, type PolicyOptions } from "../core/input.ts";
+import {
+  forceOption,
+  policyOption,
+  readPolicy,
+  warnOfPolicy,
+  yesOption,
+  type PolicyOptions,
+} from "../core/input.ts";
 import { reply, printWarning } from "../core/output.ts";
 import { days } from "../core/time.ts";
 import { requireLinked } from "./region-rules.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { checkDeadline, rotate, rotateOptions } from "./rotate.ts";
+import { checkDeadline, rotate } from "./rotate.ts";
 import { Writer } from "../changes/writer.ts";
 
 interface RotateOptions {
@@ -88,7 +95,7 @@ export const settingsCommands = [
     .option("--later", "do not rotate now; wait for the schedule")
     .option("--role <arn>", "the role that a partner-managed rotation assumes")
     .option("--metadata <key=value>", "metadata for a partner's rotation; repeatable", collectTag)
-    .addOptions([tokenOption(), ...rotateOptions])
+    .addOptions([tokenOption(), yesOption, forceOption])
     .call((client, secretId: string, options: RotateOptions, self: Command) => {
       const request = {
         secretId,

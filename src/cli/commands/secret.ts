@@ -17,9 +17,9 @@ import {
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, unlessDenied, UsageError } from "../core/errors.ts";
-import { readBytes, yesOption } from "../core/input.ts";
+import { forceOption, readBytes, yesOption } from "../core/input.ts";
 import { isStructured, printWarning, reply, type Output } from "../core/output.ts";
-import { newlineWarning } from "../core/typed-values.ts";
+import { withoutFinalNewline } from "../core/typed-values.ts";
 import { days } from "../core/time.ts";
 import { editCommands } from "./secret-edit.ts";
 import { historyCommands } from "./changes.ts";
@@ -46,6 +46,11 @@ interface WriteOptions {
   readonly overwriteReplica?: true;
 }
 
+interface DeleteOptions {
+  readonly window?: number;
+  readonly permanently?: true;
+}
+
 /** It exists only to be rejected with the reason. */
 const valueGuard = new Option("--value [text]").hideHelp();
 const exposedValue =
@@ -53,7 +58,10 @@ const exposedValue =
 
 const valueOptions = [
   new Option("--value-file <file>", "read the value from a file, byte for byte"),
-  new Option("--value-stdin", "read the value from standard input, including a final newline"),
+  new Option(
+    "--value-stdin",
+    "read the value from standard input; a single line loses its newline",
+  ),
   new Option("--binary", "store the value as SecretBinary"),
   valueGuard,
   tokenOption(),
@@ -76,7 +84,7 @@ export const commands = [
     .option("--overwrite-replica", "replace a secret of the same name in a replica region")
     .addOption(yesOption)
     .call(async (client, name: string, options: WriteOptions, self: Command) => {
-      const value = await readValue(options, self);
+      const value = await readValue(options);
       const { description, kmsKey: kmsKeyId, tag: tags, type, token: clientRequestToken } = options;
       const { replica: addReplicaRegions, overwriteReplica: forceOverwriteReplicaSecret } = options;
       const request = { name, description, kmsKeyId, tags, type, clientRequestToken, ...value };
@@ -140,7 +148,7 @@ export const commands = [
     .option("--stage <label>", "a staging label; AWSCURRENT by default; repeatable", collect)
     .addOption(yesOption)
     .call(async (client, secretId: string, options: WriteOptions, self: Command) => {
-      const value = await readValue(options, self);
+      const value = await readValue(options);
       if (value === undefined) {
         throw new UsageError("No value was given: use --value-file or --value-stdin");
       }
@@ -248,35 +256,23 @@ export const commands = [
   )
     .argument(...secretArgument)
     .option("--window <days>", "the recovery window, 7 to 30 days; 30 by default", days)
-    .option("--force", "delete immediately and permanently")
+    .addOption(
+      new Option("--permanently", "delete immediately, with no way to recover").conflicts("window"),
+    )
+    .addOption(forceOption)
     .addOption(yesOption)
-    .call(
-      async (
-        client,
-        secretId: string,
-        { window, force }: { window?: number; force?: true },
-        self: Command,
-      ) => {
-        if (window !== undefined && force !== undefined) {
-          throw new UsageError("A forced deletion has no window: use --window or --force");
-        }
-        const request = {
-          secretId,
-          recoveryWindowInDays: window,
-          forceDeleteWithoutRecovery: force,
-        };
-        // As on AWS, a forced deletion succeeds if there is no such secret.
-        if (force === true && !(await unlessDenied(client.describeSecret({ secretId })))) {
-          printErr(
-            `You may not check that ${oneLine(secretId)} exists. It is deleted if it does.\n`,
-          );
-        }
-        return reply(
-          "DeleteSecretResponse",
-          await writeSecret(client, "deleteSecret", request, self),
-        );
-      },
-    ),
+    .call(async (client, secretId: string, options: DeleteOptions, self: Command) => {
+      const { window: recoveryWindowInDays, permanently } = options;
+      const request = { secretId, recoveryWindowInDays, forceDeleteWithoutRecovery: permanently };
+      // As on AWS, a permanent deletion succeeds if there is no such secret.
+      if (permanently && !(await unlessDenied(client.describeSecret({ secretId })))) {
+        printErr(`You may not check that ${oneLine(secretId)} exists. It is deleted if it does.\n`);
+      }
+      return reply(
+        "DeleteSecretResponse",
+        await writeSecret(client, "deleteSecret", request, self),
+      );
+    }),
 
   command("secret restore", "cancel a secret's scheduled deletion", "prod/db")
     .argument(...secretArgument)
@@ -336,10 +332,12 @@ function fieldOf(
 }
 
 /** The value that the options name, if any. Throws `UsageError`. */
-async function readValue(
-  { value, valueFile, valueStdin, binary }: WriteOptions,
-  self: Command,
-): Promise<{ secretString: string } | { secretBinary: Uint8Array } | undefined> {
+async function readValue({
+  value,
+  valueFile,
+  valueStdin,
+  binary,
+}: WriteOptions): Promise<{ secretString: string } | { secretBinary: Uint8Array } | undefined> {
   if (value !== undefined) {
     throw new UsageError(`${exposedValue}: use --value-file or --value-stdin`);
   }
@@ -352,9 +350,7 @@ async function readValue(
   }
   const bytes = await readBytes(valueFile ?? "-", { what: "the value", limitBytes: 65_536 });
   if (binary !== undefined) return { secretBinary: bytes };
-  const secretString = textOf(bytes);
-  const warning = valueStdin && newlineWarning(secretString ?? "");
-  if (warning !== undefined) printWarning(warning, self);
-  if (secretString !== undefined) return { secretString };
+  const text = textOf(bytes);
+  if (text !== undefined) return { secretString: valueStdin ? withoutFinalNewline(text) : text };
   throw new UsageError("Cannot store the value as text: it is not UTF-8; use --binary for bytes");
 }

@@ -3,9 +3,9 @@
 import { isIPv6 } from "node:net";
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { shellWord } from "../../base/env-file.ts";
 import {
   defaultBasePort,
+  joinWords,
   type HostAndBasePort,
   type NodeFlags,
 } from "../../contract/local/launch-order.ts";
@@ -52,10 +52,12 @@ export function advertiseFlag(): Option {
   });
 }
 
+/** These flags choose another seal than a key file. */
+export const otherSeals = ["keyProgram", "passphrase", "passphraseFile", "shares"] as const;
+
 export function nodeFlags(): Option[] {
-  const sealing = ["keyFile", "keyProgram", "passphrase", "passphraseFile", "shares"];
   const only = (option: Option): Option =>
-    option.conflicts(sealing.filter((name) => name !== option.attributeName()));
+    option.conflicts(otherSeals.filter((name) => name !== option.attributeName()));
   return [
     flag("--listen <host[:port]>", "the address to bind, if not the advertised one").argParser(
       hostAndBasePort,
@@ -77,6 +79,7 @@ export function nodeFlags(): Option[] {
     ),
     flag("--backup-every <duration>", "the interval between backups; 6h by default"),
     flag("--backup-keep <count>", "how many backups to keep; 28 by default").argParser(wholeNumber),
+    flag("--no-backups", "take no scheduled backups"),
     flag(
       "--audit-archive <dir|s3-url>",
       "archive the audit log here; may equal --backup-to",
@@ -92,8 +95,9 @@ export function nodeFlags(): Option[] {
       "info",
       "debug",
     ]),
-    only(
-      pathFlag("--key-file <file>", "the unseal key; by default unseal.key in the data directory"),
+    pathFlag(
+      "--key-file <file>",
+      "the unseal key, outside the data directory; a new region creates it",
     ),
     only(
       flag(
@@ -102,15 +106,47 @@ export function nodeFlags(): Option[] {
       ).argParser(words),
     ),
     only(pathFlag("--passphrase-file <file>", "unseal with the passphrase in this file")),
+    devFlag(),
   ];
 }
 
-/** Commander takes any value of a switch's variable for true, even "false". */
-export function leaderPreference(self: Command): Pick<NodeFlags, "preferLeader"> {
-  if (self.getOptionValueSource("preferLeader") !== "env") return {};
-  const text = process.env["HOLDFAST_PREFER_LEADER"] ?? "";
-  if (/^(true|1|false|0|)$/i.test(text)) return { preferLeader: /^[t1]/i.test(text) };
-  throw new UsageError("HOLDFAST_PREFER_LEADER must be true or false");
+export function devFlag(): Option {
+  return flag(
+    "--dev",
+    "for a trial: keep the key and credentials with the data, and need no backups",
+  );
+}
+
+export function adminDirFlag(): Option {
+  return pathFlag(
+    "--admin-dir <dir>",
+    "where a new region writes admin.env and its join tokens; by default beside the key",
+  );
+}
+
+export function replacesFlag(): Option {
+  return flag(
+    "--replaces <cluster-id>",
+    "start without the newest backup, which the lost cluster with this ID has left",
+  );
+}
+
+/** Returns the switches as the user meant them. */
+export function readSwitches(self: Command): Pick<NodeFlags, "preferLeader" | "dev" | "noBackups"> {
+  const noBackups = readSwitch(self, "backups", "HOLDFAST_NO_BACKUPS");
+  return {
+    preferLeader: readSwitch(self, "preferLeader", "HOLDFAST_PREFER_LEADER"),
+    dev: self.name() === "dev" || readSwitch(self, "dev", "HOLDFAST_DEV"),
+    noBackups: self.getOptionValueSource("backups") === "env" ? noBackups : noBackups === false,
+  };
+}
+
+/** Commander ignores the value of a switch's variable, even if that is "false". */
+function readSwitch(self: Command, name: string, variable: string): boolean | undefined {
+  if (self.getOptionValueSource(name) !== "env") return self.getOptionValue(name) as boolean;
+  const text = String(process.env[variable]);
+  if (/^(true|1|false|0|)$/i.test(text)) return /^[t1]/i.test(text);
+  throw new UsageError(`${variable} must be true or false`);
 }
 
 export function autoFlags(): Option[] {
@@ -136,6 +172,7 @@ export function autoFlags(): Option[] {
     flag("--restore-from <backup>", "if every member is empty, restore this backup").argParser(
       location,
     ),
+    replacesFlag(),
     flag("--stop-wait <duration>", "how long SIGTERM may wait while the quorum needs this node")
       .argParser(seconds)
       .default(0),
@@ -175,7 +212,9 @@ export function words(text: string): readonly [string, ...string[]] {
 }
 
 /** The command for another machine. The shell there fills in that machine's own host name. */
-export function joinCommand(token: string, dataDir: string, flags: readonly string[] = []): string {
-  const words = [commandLine("server join", token, { dataDir }), ...flags.map(shellWord)];
-  return `${words.join(" ")} --advertise "$(hostname -f)"`;
+export function joinCommand(token: string, flags: NodeFlags): string {
+  const { dataDir, keyFile, keyProgram, passphraseFile, dev } = flags;
+  const seal = { keyFile, passphraseFile, keyProgram: keyProgram && joinWords(keyProgram) };
+  const line = commandLine("server join", token, { dataDir, ...seal, dev });
+  return `${line} --advertise "$(hostname -f)"`;
 }

@@ -4,14 +4,18 @@ import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { Option, type Command } from "commander";
-import { shellQuoted, shellWord, variablesIn } from "../../base/env-file.ts";
-import type {
-  AutoOrder,
-  LaunchEvent,
-  LaunchOrder,
-  NodeFlags,
-  ReadyEvent,
-  RestoreOrder,
+import { shellWord, variablesIn } from "../../base/env-file.ts";
+import {
+  chooseAdminDir,
+  isUnsealedManually,
+  usualKeyFile,
+  type AutoOrder,
+  type InitOrder,
+  type LaunchEvent,
+  type ManagedOrder,
+  type NodeFlags,
+  type ReadyEvent,
+  type RestoreOrder,
 } from "../../contract/local/launch-order.ts";
 import type { NextSeal } from "../../contract/local/node-order.ts";
 import { printErr, printOut } from "../../base/terminal.ts";
@@ -21,29 +25,34 @@ import { consoleInvitation } from "../core/browser.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import { connect } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
+import { mayPrompt } from "../core/input.ts";
 import { isStructured, printLine } from "../core/output.ts";
 import { callNode, requireNode } from "../local/operator-socket.ts";
 import { runServer } from "../local/subprocess.ts";
 import { nextSeal, proofsFor, type NextOptions } from "./seal.ts";
 import {
+  adminDirFlag,
   advertiseFlag,
   autoFlags,
+  devFlag,
   flag,
   joinCommand,
-  leaderPreference,
   location,
   nodeFlags,
+  otherSeals,
   pathFlag,
+  readSwitches,
+  replacesFlag,
   words,
 } from "./server-flags.ts";
+import { askForMissingFlags } from "./server-questions.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { laterKeysWarning, oldNodesWarning } from "../../contract/old-nodes-warning.ts";
 
 type SealFlags = Pick<NextOptions, "shares" | "threshold" | "passphrase" | "passphraseFile"> & {
   readonly unsealFile?: string;
 };
-type Flags = NodeFlags & SealFlags & { readonly region?: string; readonly account?: string };
-type ManagedOrder = Exclude<LaunchOrder, { kind: "run" }>;
+type Flags = NodeFlags & SealFlags & Pick<InitOrder, "region" | "account">;
 
 const dataDirHelp = "where the node keeps its data, keys, certificates and configuration";
 
@@ -69,18 +78,20 @@ export const commands = [
     .option("--region <name>", "the region's name; us-east-1 by default")
     .addOptions([advertiseFlag(), ...nodeFlags()])
     .run((flags: Flags, self: Command) =>
-      launch({ ...flags, kind: "dev", isUnsealedManually: isManual(flags) }, flags, self),
+      launch({ ...withSwitches(flags, self), kind: "dev" }, flags, self),
     ),
 
   command(
     "server init",
     "create a region and run its first node",
-    "--data-dir /var/lib/holdfast --region eu-west-1 --advertise 10.0.0.11",
+    `--data-dir /var/lib/holdfast --key-file ${usualKeyFile} --backup-to /mnt/backups --region eu-west-1 --advertise 10.0.0.11`,
   )
     .addOptions([
       ...requiredFlags,
       ...regionFlags,
       ...nodeFlags(),
+      adminDirFlag(),
+      replacesFlag(),
       new Option("--passphrase", "seal with a passphrase, which is prompted for").conflicts(
         "shares",
       ),
@@ -90,19 +101,25 @@ export const commands = [
       ),
     ])
     .run(async (flags: Flags, self: Command) => {
-      await launch({ ...flags, kind: "init", isUnsealedManually: isManual(flags) }, flags, self);
+      const given = { ...withSwitches(flags, self), kind: "init" } as const;
+      const mayAsk = !given.dev && !hasData(given) && mayPrompt(self);
+      await launch(mayAsk ? await askForMissingFlags(given) : given, flags, self);
     }),
 
   command(
     "server join",
     "join a region and run another node",
-    "hfj_…@10.0.0.11:7403 --data-dir /var/lib/holdfast --advertise 10.0.0.12",
+    `hfj_…@10.0.0.11:7403 --data-dir /var/lib/holdfast --key-file ${usualKeyFile} --advertise 10.0.0.12`,
   )
     .argument("[token]", "the join token, or HOLDFAST_JOIN_TOKEN; only the first start needs it")
     .addOptions([...requiredFlags, ...nodeFlags()])
     .run((token: string | undefined, flags: Flags, self: Command) =>
       launch(
-        { ...flags, kind: "join", token: token ?? process.env["HOLDFAST_JOIN_TOKEN"] },
+        {
+          ...withSwitches(flags, self),
+          kind: "join",
+          token: token ?? process.env["HOLDFAST_JOIN_TOKEN"],
+        },
         flags,
         self,
       ),
@@ -111,20 +128,20 @@ export const commands = [
   command(
     "server auto",
     "run one of a list of members that form and repair a region automatically",
-    "--data-dir /var/lib/holdfast --region eu-west-1 --advertise a --members a,b,c --cluster-secret-file secret",
+    `--data-dir /var/lib/holdfast --key-file ${usualKeyFile} --backup-to /mnt/backups --region eu-west-1 --advertise a --members a,b,c --cluster-secret-file secret`,
   )
     .addOptions([...requiredFlags, ...regionFlags, ...autoFlags(), ...nodeFlags()])
     .run((flags: Omit<AutoOrder, "kind"> & SealFlags, self: Command) =>
-      launch({ ...flags, kind: "auto", isUnsealedManually: isManual(flags) }, flags, self),
+      launch({ ...withSwitches(flags, self), kind: "auto" }, flags, self),
     ),
 
   command(
     "server restore",
     "restore a backup into an empty directory and run it as a region's first node",
-    "eu.hfb --unseal-file unseal.key --data-dir /var/lib/holdfast --advertise 10.0.0.21",
+    `eu.hfb --unseal-file ${usualKeyFile} --backup-to /mnt/backups --data-dir /var/lib/holdfast --advertise 10.0.0.21`,
   )
     .argument("<backup>", "a file, an s3:// URL, or - for standard input", location)
-    .addOptions([...requiredFlags, ...nodeFlags()])
+    .addOptions([...requiredFlags, ...nodeFlags(), adminDirFlag()])
     .addOption(
       pathFlag(
         "--unseal-file <file>",
@@ -140,7 +157,7 @@ export const commands = [
     .option("--shares <count>", "with --new-keys: seal with this many Shamir shares", wholeNumber)
     .option("--threshold <count>", "how many shares unseal; a majority by default", wholeNumber)
     .run((file: string, flags: Flags, self: Command) =>
-      restore({ ...flags, kind: "restore", file }, self),
+      restore({ ...withSwitches(flags, self), kind: "restore", file }, self),
     ),
 
   command(
@@ -149,15 +166,33 @@ export const commands = [
     "--config /etc/holdfast/config.json",
   )
     .addOption(pathFlag("--config <file>", "the node's configuration").makeOptionMandatory())
-    .run(({ config }: { config: string }) =>
-      runServer({ kind: "run", config }, async (event) => {
+    .addOption(devFlag())
+    .run(({ config }: { config: string }, self: Command) =>
+      runServer({ kind: "run", config, dev: readSwitches(self).dev }, async (event) => {
         if (event.kind === "notice") printErr(`${event.message}\n`);
       }),
     ),
 ];
 
-function isManual({ shares, passphrase, passphraseFile }: SealFlags): boolean {
-  return (shares ?? passphrase ?? passphraseFile) !== undefined;
+function withSwitches<Given extends NodeFlags>(flags: Given, self: Command): Given {
+  const switches = readSwitches(self);
+  if (switches.noBackups && flags.backupTo !== undefined) {
+    throw new UsageError("--no-backups cannot be used with --backup-to");
+  }
+  if (otherSeals.every((name) => flags[name] === undefined)) return { ...flags, ...switches };
+  // The Compose file sets HOLDFAST_KEY_FILE for every region, so that yields to another seal.
+  if (self.getOptionValueSource("keyFile") === "cli") {
+    throw new UsageError(
+      "--key-file cannot be used with --key-program, --passphrase, --passphrase-file or --shares",
+    );
+  }
+  // The new seal is read from the command's own options too.
+  self.setOptionValue("keyFile", undefined);
+  return { ...flags, ...switches, keyFile: undefined };
+}
+
+function hasData({ dataDir }: NodeFlags): boolean {
+  return existsSync(join(dataDir, "data", "db"));
 }
 
 async function restore(order: RestoreOrder & SealFlags, self: Command): Promise<void> {
@@ -179,14 +214,14 @@ async function restore(order: RestoreOrder & SealFlags, self: Command): Promise<
 async function restoreWithNewKeys(order: RestoreOrder, self: Command): Promise<void> {
   // The backup's key must not be offered to the new seal.
   const { unsealFile: _old, ...flags } = self.opts<SealFlags>();
-  const isFirst = !existsSync(join(order.dataDir, "data", "db"));
-  const manualSeal = isFirst && isManual(flags) ? await nextSeal(flags) : undefined;
-  const shares = flags.shares !== undefined && { unsealFile: sharesFile(order.dataDir) };
+  const manualSeal =
+    !hasData(order) && isUnsealedManually(flags) ? await nextSeal(flags) : undefined;
+  const shares = flags.shares !== undefined && { unsealFile: sharesFile(order) };
   return launch({ ...order, manualSeal }, { ...flags, ...shares }, self);
 }
 
-function sharesFile(dataDir: string): string {
-  return join(dataDir, "unseal-shares");
+function sharesFile(order: ManagedOrder): string {
+  return join(chooseAdminDir(order), "unseal-shares");
 }
 
 async function launch(order: ManagedOrder, flags: SealFlags, self: Command): Promise<void> {
@@ -199,14 +234,15 @@ async function launch(order: ManagedOrder, flags: SealFlags, self: Command): Pro
   }
   // Before the node starts, so that a bad passphrase changes nothing and no log hides the prompt.
   const isNew =
-    "isUnsealedManually" in order &&
-    order.isUnsealedManually &&
+    order.kind !== "join" &&
+    order.kind !== "restore" &&
+    isUnsealedManually(order) &&
     !existsSync(join(dataDir, "config.json"));
   let seal = isNew ? await nextSeal(flags) : undefined;
-  await runServer({ ...order, ...leaderPreference(self) }, async (event: LaunchEvent) => {
+  await runServer(order, async (event: LaunchEvent) => {
     switch (event.kind) {
       case "needs_seal":
-        await createSeal(dataDir, seal ?? (await nextSeal(flags)), self);
+        await createSeal(order, seal ?? (await nextSeal(flags)), self);
         seal = undefined;
         return;
       case "sealed":
@@ -226,12 +262,12 @@ async function launch(order: ManagedOrder, flags: SealFlags, self: Command): Pro
 }
 
 /** Outputs the shares before the seal is committed, so a crash in between loses nothing. */
-async function createSeal(dataDir: string, next: NextSeal, self: Command): Promise<void> {
-  const node = requireNode({ dataDir });
+async function createSeal(order: ManagedOrder, next: NextSeal, self: Command): Promise<void> {
+  const node = requireNode({ dataDir: order.dataDir });
   const { sealId, shares } = await callNode(node, { kind: "prepare_seal", proofs: [], next });
   if (next.kind === "shares") {
     // Anything but a terminal is probably a log, which must not hold them.
-    const file = process.stdout.isTTY ? undefined : sharesFile(dataDir);
+    const file = process.stdout.isTTY ? undefined : sharesFile(order);
     if (file !== undefined) writeDurableFile(file, `${shares.join("\n")}\n`, "owner");
     const json = file === undefined ? { Shares: shares } : { SharesFile: file };
     await (isStructured(self)
@@ -261,8 +297,8 @@ async function readyText(
   order: ManagedOrder,
   output: "terminal" | "log",
 ): Promise<string> {
-  const { nodeId, region, grpc, https, bootstrap, keyBesideData } = ready;
-  const source = `. ${shellWord(join(order.dataDir, "admin.env"))}`;
+  const { nodeId, region, grpc, https, bootstrap, keyFile } = ready;
+  const source = `. ${shellWord(join(chooseAdminDir(order), "admin.env"))}`;
   const paragraphs = [
     `Holdfast is ready: node ${nodeId} of region ${region}.\n  AWS API  https://${https}\n  gRPC     ${grpc}`,
   ];
@@ -271,12 +307,10 @@ async function readyText(
   } else if (bootstrap !== undefined) {
     const how = order.kind === "auto" ? credentialsCommand : source;
     paragraphs.push(`To act as the user "${bootstrap.user}", who may do everything:\n  ${how}`);
-    if (order.kind !== "auto") {
-      paragraphs.push(joinInstructions(bootstrap.joinTokens, order, output));
-    }
-    if (keyBesideData !== undefined) paragraphs.push(keyWarning(keyBesideData));
+    if (order.kind !== "auto") paragraphs.push(joinInstructions(ready, order, output));
+    if (keyFile !== undefined) paragraphs.push(keyNote(keyFile));
     if ("file" in order || "restoreFrom" in order) paragraphs.push(restoreNote);
-    if ("newKeys" in order) paragraphs.push(newKeysNote(order.dataDir));
+    if ("newKeys" in order) paragraphs.push(newKeysNote(order));
   }
   return `\n${paragraphs.join("\n\n")}\n\n`;
 }
@@ -310,18 +344,19 @@ Ctrl-C stops the node. Its data is kept.`;
 }
 
 function joinInstructions(
-  tokens: readonly string[],
+  { bootstrap, keyFile: ownKey }: ReadyEvent,
   order: ManagedOrder,
   output: "terminal" | "log",
 ): string {
-  const file = join(order.dataDir, "join-tokens");
+  // A node that joins with --dev stores the key in its data directory, so it needs no --key-file.
+  const keyFile = order.dev ? order.keyFile : ownKey;
+  const file = join(chooseAdminDir(order), "join-tokens");
+  const toCommand = (token: string): string => `  ${joinCommand(token, { ...order, keyFile })}`;
   if (output === "log") {
     return `Two single-use join tokens, valid for 24 hours, are in ${file}. On each further machine:
-  ${commandLine("server join", "TOKEN", { dataDir: "DIR", advertise: "HOST" })}`;
+${toCommand("TOKEN")}`;
   }
-  const program = order.keyProgram?.map((word) => (/\s/.test(word) ? shellQuoted(word) : word));
-  const flags = program === undefined ? [] : ["--key-program", program.join(" ")];
-  const commands = tokens.map((token) => `  ${joinCommand(token, order.dataDir, flags)}`);
+  const commands = (bootstrap?.joinTokens ?? []).map(toCommand);
   const sites =
     order.site === undefined ? "" : "\nAdd --site with the name of that machine's site.";
   return `Run one of these on each of two further machines, within 24 hours. --advertise is the
@@ -330,11 +365,9 @@ address at which the others reach that machine. The tokens are also in ${file}.$
 ${commands.join("\n\n")}`;
 }
 
-function keyWarning(file: string): string {
-  return `The unseal key is ${file}. Copy it to a safe place: no backup can be
-restored without it. A key beside the data protects backups and copies of the data/ directory. It
-does not protect against anyone who can read this whole directory, its disk or a snapshot of it.
-For that, use --passphrase, --shares or --key-program (${quotedCommand("rekey")} changes the seal).`;
+function keyNote(file: string): string {
+  return `The unseal key is ${file}. Keep a copy on another machine, apart from the backups:
+no backup can be restored without it.`;
 }
 
 const restoreNote = `The region is as it was when the backup was taken, and it is on hold: it rotates and purges
@@ -343,11 +376,11 @@ ${laterKeysWarning}
 
 ${oldNodesWarning}`;
 
-function newKeysNote(dataDir: string): string {
-  const file = sharesFile(dataDir);
+function newKeysNote(order: ManagedOrder): string {
+  const file = sharesFile(order);
   const shares = `\nThe new shares are in ${file}.\nHand them out and delete that file: until then it unseals the region.`;
   return `Every key was replaced. Sessions have ended, access keys are disabled, and other regions are
-unlinked. Clients need the new CA, ${join(dataDir, "tls", "ca.pem")}.
+unlinked. Clients need the new CA, ${join(order.dataDir, "tls", "ca.pem")}.
 The old keys still open old copies: ${quotedCommand("cluster exposed")} lists what you must change.${existsSync(file) ? shares : ""}`;
 }
 

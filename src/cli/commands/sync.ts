@@ -1,7 +1,7 @@
 // `holdfast sync`: the copies of environments that the server keeps current at other platforms.
 import { Option, type Command } from "commander";
 import { command } from "../core/command.ts";
-import { environmentOption, planOptions, yesOption } from "../core/input.ts";
+import { environmentOption, forceOption, planOptions, yesOption } from "../core/input.ts";
 import type { ChangeOptions } from "../syncs/change.ts";
 
 const change = () => import("../syncs/change.ts");
@@ -43,7 +43,14 @@ export const commands = [
       "--to <destination>",
       "github:OWNER/REPOSITORY[/ENVIRONMENT], vercel:TEAM/PROJECT/TARGET or aws:REGION/SECRET",
     )
-    .addOptions([credentialOption, ...selectionOptions, adoptOption, urlOption, ...planOptions])
+    .addOptions([
+      credentialOption,
+      ...selectionOptions,
+      adoptOption,
+      urlOption,
+      forceOption,
+      ...planOptions,
+    ])
     .run(async (name: string, options: ChangeOptions & { to: string }, self: Command) =>
       (await change()).create(name, options, self),
     ),
@@ -80,7 +87,7 @@ export const commands = [
     .addOption(environmentOption)
     .addOptions([credentialOption, ...selectionOptions])
     .addOption(new Option("--all", "copy all variables").conflicts(["only", "except"]))
-    .addOptions([adoptOption, ...planOptions])
+    .addOptions([adoptOption, forceOption, ...planOptions])
     .run(async (name: string, options: ChangeOptions, self: Command) =>
       (await change()).update(name, options, self),
     ),
@@ -94,7 +101,7 @@ export const commands = [
 
   command("sync resume", "show the plan of a stopped sync, and continue", "actions -e prod")
     .argument(...nameArgument)
-    .addOptions([environmentOption, adoptOption, ...planOptions])
+    .addOptions([environmentOption, adoptOption, forceOption, ...planOptions])
     .run(async (name: string, options: ChangeOptions, self: Command) =>
       (await change()).resume(name, options, self),
     ),

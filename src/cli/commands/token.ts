@@ -1,7 +1,7 @@
 // `holdfast token`: the service tokens of the folders that the caller owns.
 import { Option, type Command } from "commander";
 import { command } from "../core/command.ts";
-import { environmentOption, yesOption } from "../core/input.ts";
+import { environmentOption, forceOption, yesOption } from "../core/input.ts";
 import { seconds } from "../core/time.ts";
 
 const load = () => import("../environment/service-tokens.ts");
@@ -39,7 +39,7 @@ export const commands = [
     .option("--aws", "an access key for AWS clients instead")
     .option("--provider <name>", "trust a workload of this identity provider, such as github")
     .option("--subject <subject>", "the sub claim of that workload, which must match exactly")
-    .addOption(yesOption)
+    .addOptions([forceOption, yesOption])
     .run(async (name: string, options: object, self: Command) =>
       (await load()).create(name, options, self),
     ),

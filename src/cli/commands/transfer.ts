@@ -8,7 +8,7 @@ import { maxFileBytes } from "../../base/text-file.ts";
 import { command, wholeNumber, failForMissing } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
 import {
-  breakOption,
+  forceOption,
   environmentOption,
   inFile,
   planOptions,
@@ -32,8 +32,10 @@ import type { Environment } from "../run/project.ts";
 import { jsonFields } from "../../base/json-object.ts";
 import { definedFolder } from "../../contract/environment-definition.ts";
 import { literal } from "../../contract/references.ts";
-import { siblingWarning, warnIfPartial } from "../core/partial-list.ts";
+import { warnIfPartial } from "../core/partial-list.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { passHazards } from "../core/hazards.ts";
+import { parsePrefix, prefixAdvice } from "../../contract/name-prefix.ts";
 import { atOption } from "../core/time.ts";
 
 interface Options extends TransferOptions {
@@ -57,6 +59,8 @@ interface ImportOptions extends Options {
 interface ExportOptions extends Options, ModeAndOwner {
   readonly from?: string;
   readonly githubEnv?: true;
+  readonly only?: readonly string[];
+  readonly except?: readonly string[];
   readonly at?: number;
 }
 
@@ -102,7 +106,7 @@ export const commands = [
   )
     .argument("<source>", "FILE, -, vault:MOUNT/PATH, or aws:PREFIX")
     .addOption(new Option("--into <name>", "store all keys as one JSON secret").conflicts("prefix"))
-    .option("--prefix <prefix>", "store one secret for each key or path, under this prefix")
+    .option("--prefix <prefix>", "store one secret for each key or path, in this folder")
     .addOption(
       new Option(
         "--nested <format>",
@@ -113,12 +117,14 @@ export const commands = [
     .option("--current-only", "leave out earlier versions, version IDs, dates and ARNs")
     .option("--no-policies", "leave out the resource policies of AWS")
     .option("--kms-key <kms-key>", "the key that encrypts the new secrets")
-    .addOptions([breakOption, ...proposeOptions, ...sharedOptions])
+    .addOptions([forceOption, ...proposeOptions, ...sharedOptions])
     .hook("preAction", requireReason)
     .details(
       `${locations}\nIn an environment, the plan replaces values that differ unless --existing says otherwise.\nTo resume an import, run it again.`,
     )
-    .run(importSecrets),
+    .run((source: string, options: ImportOptions, self: Command) =>
+      importSecrets(source, withParsedPrefix(options), self),
+    ),
 
   command(
     "export",
@@ -132,6 +138,8 @@ export const commands = [
   )
     .argument("[destination]", "FILE, -, vault:MOUNT/PATH, or aws:")
     .addOption(githubEnvOption)
+    .option("--only <variable...>", "with --github-env: only these variables")
+    .option("--except <variable...>", "with --github-env: all but these variables")
     .addOption(
       atOption("the environment as it was").conflicts([
         "from",
@@ -143,19 +151,24 @@ export const commands = [
     .addOption(
       new Option("--from <secret>", "export one secret; to a file, its keys").conflicts("prefix"),
     )
-    .option("--prefix <prefix>", "export the secrets under this prefix; '' is every secret")
+    .option("--prefix <prefix>", "export the secrets in this folder; * for all")
     .addOptions([...modeAndOwner, ...sharedOptions])
     .details(`${locations}\nA file holds plaintext.`)
     .run(async (destination: string | undefined, options: ExportOptions, self: Command) => {
-      if (options.githubEnv === undefined) {
-        return exportSecrets(destination ?? failForMissing(self, "destination"), options, self);
+      if (options.githubEnv) {
+        if (destination) throw new UsageError("Name either a destination or --github-env");
+        return (await import("../environment/github-env.ts")).exportToJob(options, self);
       }
-      if (destination !== undefined) {
-        throw new UsageError("Name either a destination or --github-env");
-      }
-      return (await import("../environment/github-env.ts")).exportToJob(options.environment, self);
+      const isSelecting = (options.only ?? options.except) !== undefined;
+      if (isSelecting) throw new UsageError("--only and --except need --github-env");
+      const place = destination ?? failForMissing(self, "destination");
+      return exportSecrets(place, withParsedPrefix(options), self);
     }),
 ];
+
+function withParsedPrefix<Given extends Options>(options: Given): Given {
+  return { ...options, prefix: options.prefix && parsePrefix(options.prefix) };
+}
 
 function rate(text: string): number {
   if (wholeNumber(text) === 0) throw new InvalidArgumentError("Expected at least 1.");
@@ -243,6 +256,10 @@ async function importSecrets(
   const file = storeOf(source).store === undefined ? await readFile(source, options) : undefined;
   // Reading a store can take minutes, so a wrong endpoint or token should fail first.
   const { end: Destination, id } = await regionEnd(client, access);
+  if (options.prefix?.endsWith("/")) {
+    const { findUnknownPrefix } = await import("../environment/unknown-folder.ts");
+    await passHazards(await findUnknownPrefix(client, options.prefix), self);
+  }
   const { contents, end: Source } =
     file === undefined
       ? await readStore(source, id, options)
@@ -312,7 +329,7 @@ async function readStore(
   if (contents.secrets.length + contents.entries.length === 0) {
     throw new TransferError(
       `There is no secret at ${source} (${endText(end)})`,
-      "Check the path, and the region or namespace.",
+      `Check the path, and the region or namespace.${store === "aws" ? ` ${prefixAdvice}` : ""}`,
     );
   }
   if (!history) contents.secrets.forEach(keepCurrentOnly);
@@ -367,9 +384,7 @@ async function exportSecrets(
   const isPartial =
     options.from === undefined && (await warnIfPartial(client, options.prefix, self));
   const ended = (output: Output): Output => (isPartial ? { ...output, isFailure: true } : output);
-  for (const warning of surprisesIn(contents, options.prefix)) {
-    printWarning(warning, self);
-  }
+  warnOfReferences(contents, self);
   requireSomething(contents, options);
   if (store === "aws") {
     const { Aws } = await import("../transfer/aws.ts");
@@ -393,7 +408,7 @@ function requireSomething({ secrets, entries }: Contents, { from }: ExportOption
   if (hasValue || from !== undefined || entries.length > 0) return;
   throw new TransferError(
     "There is no secret and no variable to export",
-    `Run ${quotedCommand("secret list")} to see the secrets.`,
+    `${prefixAdvice} Run ${quotedCommand("secret list")} to see the secrets.`,
   );
 }
 
@@ -407,11 +422,7 @@ function withoutPrefix({ secrets, entries }: Contents, { prefix = "" }: Options)
   return relative;
 }
 
-function surprisesIn({ secrets }: Contents, prefix = ""): string[] {
-  const sibling = siblingWarning(
-    prefix,
-    secrets.map(({ name }) => name),
-  );
+function warnOfReferences({ secrets }: Contents, self: Command): void {
   // No other program resolves a reference, or removes the escape from one.
   const refers = (text: string): boolean => literal(text) !== text;
   const places = secrets.flatMap((secret) => {
@@ -420,9 +431,9 @@ function surprisesIn({ secrets }: Contents, prefix = ""): string[] {
     const fields = [...(jsonFields(value) ?? [])].filter(([, json]) => refers(json));
     return fields.length === 0 ? secret.name : fields.map(([key]) => `${secret.name}#${key}`);
   });
-  const unresolved =
-    places.length === 0
-      ? undefined
-      : `The references in ${places.join(", ")} stay text. For a program, export with -e and its environment instead.`;
-  return [sibling, unresolved].filter((warning) => warning !== undefined);
+  if (places.length === 0) return;
+  printWarning(
+    `The references in ${places.join(", ")} stay text. For a program, export with -e and its environment instead.`,
+    self,
+  );
 }

@@ -1,72 +1,43 @@
-// Asks before a command changes something that the encrypted data of applications depends on.
-import { someOf } from "../../base/text.ts";
-import { oneLine, printErr } from "../../base/terminal.ts";
+// Finds the hazards of a command for the data that applications have encrypted.
 import type { HoldfastClient } from "../../client/client.ts";
+import { hazard, type Hazard } from "../../contract/hazards.ts";
+import { isUsedKey, nameUsedKeys } from "../../contract/used-keys.ts";
 import type { KeyMetadata } from "../../generated/public-contract.ts";
 import { allPages } from "../core/connection.ts";
 import { isCallError, unlessDenied } from "../core/errors.ts";
-import { confirm, type PlanOptions } from "../core/input.ts";
 
-const maxNamed = 50;
-
-function isUsed({ lastUsedDate, keyState }: KeyMetadata): boolean {
-  return lastUsedDate !== undefined && keyState !== "Destroyed";
-}
-
-/**
- * Returns a sentence that names the used keys, followed by `consequence`. It is undefined if no key
- * is used, or if the caller may not list keys.
- */
-export async function describeUsedKeys(
-  client: HoldfastClient,
-  consequence: string,
-): Promise<string | undefined> {
+/** Returns an empty string if no key is used, or if the caller may not list keys. */
+export async function listUsedKeys(client: HoldfastClient): Promise<string> {
   const page = (marker?: string) => client.listKeys({ limit: 1_000, marker });
   const { keys = [] } = (await unlessDenied(allPages("keys", page, "nextMarker"))) ?? {};
-  const names = keys.filter(isUsed).map(({ aliases, keyId = "" }) => aliases[0] ?? keyId);
-  if (names.length === 0) return undefined;
-  return oneLine(`Applications encrypt data with ${someOf(names, maxNamed)}. ${consequence}`);
+  return nameUsedKeys(keys);
 }
 
-export function arnsStopWorking(region: string): string {
-  return `Files that name such a key by its ARN in ${region}, as sops files do, cannot be decrypted through this region afterwards.`;
-}
-
-/** Says what `region identities follow SOURCE` does to the used keys of the region that runs it. */
-export async function describeKeysOfFollower(
+/** Judges `region identities follow SOURCE` by the used keys of the region that runs it. */
+export async function findFollowerHazards(
   client: HoldfastClient,
   source: string,
-): Promise<string | undefined> {
+): Promise<Hazard[]> {
+  const keys = await listUsedKeys(client);
+  if (keys === "") return [];
   const { region } = await client.status();
-  return describeUsedKeys(
-    client,
+  return [
     source === region
-      ? "The regions will no longer exchange new versions, so each may encrypt what the others cannot decrypt."
-      : `Their material will be sent to ${source}, whose policies and grants will decide who may decrypt. An alias that ${source} also has will name its key instead.`,
-  );
+      ? hazard("keys_diverge", { keys })
+      : hazard("keys_handed_over", { keys, source }),
+  ];
 }
 
-/** Throws `UsageError` if there is a warning, and the operator does not agree. */
-export async function confirmDespite(
-  warning: string | undefined,
-  options: PlanOptions,
-): Promise<void> {
-  if (warning === undefined) return;
-  printErr(`${warning}\n`);
-  await confirm(options, "yes");
-}
-
-/** Call it before an alias is moved or deleted. `target` is the key that it will then name. */
-export async function confirmAliasChange(
+/** Judges the move or the deletion of an alias. `target` is the key that it would then name. */
+export async function findAliasHazards(
   client: HoldfastClient,
-  { alias, target }: { readonly alias: string; readonly target?: string },
-  options: PlanOptions,
-): Promise<void> {
+  alias: string,
+  target?: string,
+): Promise<Hazard[]> {
   const key = await findKey(client, alias);
-  if (key === undefined || !isUsed(key)) return;
-  if (target !== undefined && (await findKey(client, target))?.keyId === key.keyId) return;
-  const warning = `Applications have encrypted data with the key ${key.keyId}, which ${alias} names. Files that name the key by this alias cannot be decrypted afterwards, until it names that key again. Grants stay with the key, and do not follow the alias.`;
-  await confirmDespite(oneLine(warning), options);
+  if (key === undefined || !isUsedKey(key)) return [];
+  if (target !== undefined && (await findKey(client, target))?.keyId === key.keyId) return [];
+  return [hazard("key_alias_in_use", { alias })];
 }
 
 /** The change itself reports a key that does not exist, or that the caller may not see. */

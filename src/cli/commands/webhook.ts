@@ -1,12 +1,10 @@
 // `holdfast webhook`: notifications of a region's events.
-import { Option, type Command } from "commander";
-import { oneLine, printErr } from "../../base/terminal.ts";
-import type { HoldfastClient } from "../../client/client.ts";
-import { commandLine } from "../../contract/commands/remedy.ts";
+import { Option } from "commander";
+import { printErr } from "../../base/terminal.ts";
 import { collect, command } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
 import { readText, soleEnvironment } from "../core/input.ts";
-import { isStructured, reply } from "../core/output.ts";
+import { reply } from "../core/output.ts";
 
 interface CreateOptions {
   readonly url?: string;
@@ -60,8 +58,8 @@ With the level own, you can create one for your own environments or folders.`,
     )
     .option("--inherited", "also changes of what the environments under --prefix include or use")
     .option("--trust <file>", "the CA certificates for the receiver, in PEM")
-    .option("--signing-key-file <file>", "use this key, as in another region; - for stdin")
-    .call(async (client, typed: string, options: CreateOptions, self: Command) => {
+    .option("--signing-key-file <file>", "use a key that the receiver already has; - for stdin")
+    .call(async (client, typed: string, options: CreateOptions) => {
       const { format, event: eventTypes, trust } = options;
       const inherited = options.environment === undefined ? options.inherited : true;
       const secretPrefixes = await listPrefixes(options);
@@ -72,12 +70,6 @@ With the level own, you can create one for your own environments or folders.`,
       const request = { name, url, format, eventTypes, secretPrefixes, caCertificates };
       const signingKey = await signingKeyOf(options);
       const message = await client.createWebhook({ ...request, inherited, signingKey });
-      await adviseOnStandbys(
-        client,
-        message.webhook?.name ?? name,
-        { ...options, prefix: secretPrefixes, ...(inherited && { inherited }) },
-        self,
-      );
       if (signingKey !== undefined) {
         return reply("CreateWebhookResponse", { webhook: message.webhook });
       }
@@ -135,31 +127,6 @@ async function listPrefixes({ prefix, environment }: CreateOptions): Promise<str
   if (environment === undefined) return prefix;
   const { environmentOf } = await import("../run/project.ts");
   return [...(prefix ?? []), ...(await environmentOf(environment)).folders];
-}
-
-/** Webhooks are not replicated, so after a failover only the standby's own ones send events. */
-async function adviseOnStandbys(
-  client: HoldfastClient,
-  name: string,
-  {
-    format,
-    event,
-    prefix,
-    inherited,
-    trust,
-    url,
-    urlFile,
-  }: Omit<CreateOptions, "prefix"> & { readonly prefix: string[] | undefined },
-  self: Command,
-): Promise<void> {
-  // The signing key is shown only once, so this advice must not make the command fail.
-  const status = await client.status().catch(() => undefined);
-  const regions = status?.standby?.otherRegions ?? [];
-  if (regions.length === 0 || isStructured(self)) return;
-  const signingKeyFile = format === "slack" ? undefined : "KEY_FILE";
-  const flags = { format, event, prefix, inherited, trust, url, urlFile, signingKeyFile };
-  const advice = `Webhooks are not replicated. To get events after a failover, sign in to ${regions.join(" and ")}, and run there: ${commandLine("webhook create", name, flags)}`;
-  printErr(`${oneLine(advice)}\n`);
 }
 
 async function signingKeyOf({ signingKeyFile: file }: CreateOptions): Promise<string | undefined> {

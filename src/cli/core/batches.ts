@@ -4,6 +4,7 @@ import { printErr } from "../../base/terminal.ts";
 import type { ReplyFrom, RequestTo } from "../../client/client.ts";
 import { batchLimits } from "../../contract/batch-limits.ts";
 import { changeBytes } from "../../contract/batch.ts";
+import { definedFolder } from "../../contract/environment-definition.ts";
 
 export type Change = NonNullable<RequestTo<"ChangeSecrets">["changes"]>[number];
 export type ChangeResult = ReplyFrom<"ChangeSecrets">["results"][number];
@@ -25,7 +26,11 @@ export async function sendInBatches(
   changes: readonly Change[],
   { dryRun = false, onProgress }: SendOptions = {},
 ): Promise<readonly ChangeResult[]> {
-  const batches = splitIntoBatches(changes);
+  const inOrder = splitIntoBatches(changes);
+  const batches =
+    inOrder.length > 1
+      ? splitIntoBatches(changes.toSorted((one, other) => rankOf(one) - rankOf(other)))
+      : inOrder;
   const note = dryRun || batches.length === 1 ? () => undefined : printErr;
   if (changes.length === 0) return [];
   note(
@@ -50,6 +55,16 @@ export async function sendInBatches(
     onProgress?.(results.size, changes.length);
   }
   return [...results.values()];
+}
+
+/**
+ * Orders the changes of several batches, so that the environments resolve after each batch. For
+ * example, DB_HOST is written before a DB_URL that refers to it, and is deleted after it.
+ */
+function rankOf({ name, action, versions = [] }: Change): number {
+  if (action === "delete") return 4;
+  if (definedFolder(name) !== undefined) return action === "create" ? 3 : 0;
+  return versions.some(({ secretString }) => secretString?.includes("holdfast:")) ? 2 : 1;
 }
 
 export function creationsIn(results: readonly ChangeResult[]): number {

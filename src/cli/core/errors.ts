@@ -11,11 +11,20 @@ import {
 } from "../../base/terminal.ts";
 import { durationOf } from "../../base/time-text.ts";
 import type { CallErrorCode, HoldfastError } from "../../client/call-errors.ts";
+import { prefixAdvice } from "../../contract/name-prefix.ts";
 import { splitDenial } from "../../contract/denial-remedy.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import type { Hazard } from "../../contract/hazards.ts";
 import { findNeededLevel } from "./needed-level.ts";
 
-export const exitCodes = { success: 0, failure: 1, usage: 2, unreachable: 3 } as const;
+export const exitCodes = {
+  success: 0,
+  failure: 1,
+  usage: 2,
+  unreachable: 3,
+  /** A leaver's access has ended, but credentials must be replaced. */
+  openChecklist: 4,
+} as const;
 
 /** The command line or an input is invalid. The message says what was expected. */
 export class UsageError extends Error {
@@ -41,6 +50,18 @@ export class CommandFailure extends CommandError {
     super(message);
     this.code = code;
     this.hint = hint;
+  }
+}
+
+/** Refuses a change for its hazards. The text has one of `lines` for each, and then the hint. */
+export class HazardError extends CommandFailure {
+  readonly hazards: readonly Hazard[];
+  readonly lines: readonly string[];
+
+  constructor(hazards: readonly [Hazard, ...Hazard[]], lines: readonly string[], hint: string) {
+    super(hazards[0].code, `Nothing was changed. ${lines.join(" ")}`, hint);
+    this.hazards = hazards;
+    this.lines = lines;
   }
 }
 
@@ -85,8 +106,9 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   label_not_found: `Run ${quotedCommand("secret versions", "SECRET")} to see the labels.`,
   label_holder_required: `Run ${quotedCommand("secret versions", "SECRET")} to see which version has the label.`,
   secret_exists: `Run ${quotedCommand("secret put")} to add a version to it.`,
-  secret_name_scheduled: `Run ${quotedCommand("secret restore")} to bring that secret back.`,
+  secret_name_scheduled: `Run ${quotedCommand("secret restore")} to bring that secret back, or ${quotedCommand("secret delete", "SECRET", { permanently: true })} to free its name.`,
   secret_deleted: `Run ${quotedCommand("secret restore")} to cancel the deletion.`,
+  secret_already_deleted: `Run ${quotedCommand("secret delete", "SECRET", { permanently: true })} to end its recovery window.`,
   secret_has_orphans: `Run ${quotedCommand("region orphans list")} to see them.`,
   environments_broken: "Correct that first, or add --force.",
   proposal_not_found: `Run ${quotedCommand("proposal list", { all: true })} to see the proposals. A failover cancels the pending ones: propose the change again.`,
@@ -95,6 +117,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   rotation_not_configured: `Run ${quotedCommand("secret rotate", "SECRET", { function: "FUNCTION" })} to configure it. If this secret refers to a rotated login, run the command on that login, which ${quotedCommand("rotation list")} shows.`,
   rotation_unfinished: `Run ${quotedCommand("rotation show", "SECRET")} to see why. If the target still has the old value, ${quotedCommand("rotation abandon", "SECRET")} ends that rotation.`,
   rotation_not_relinked: `Run ${quotedCommand("region status")} to see which region is missing. If you know that none has taken the secret over, add --force.`,
+  selection_empty: prefixAdvice,
   region_unknown: `Run ${quotedCommand("region status")} to see the linked regions.`,
   unknown_operation: `The server may run an earlier release than this command needs. Run ${quotedCommand("status")} to see its version.`,
   server_too_old: `Run ${quotedCommand("status")} to see each node's version, and read docs/operate/upgrades.md.`,
@@ -104,7 +127,6 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   not_a_voter: `${members} the voters and learners.`,
   learner_behind: `${members} its progress.`,
   membership_changing: `${members} the change in progress.`,
-  quorum_at_risk: `${members} which members are active, or use --force to remove it anyway.`,
   transfer_failed: `${members} the leader and the active members.`,
   missing_authentication: "Provide an access token in HOLDFAST_TOKEN or --token-file.",
   unrecognized_client: `The token may have expired or been revoked. Sign in again with ${quotedCommand("login")}, or provide a valid token in HOLDFAST_TOKEN or --token-file.`,
@@ -129,6 +151,8 @@ interface Failure {
   readonly Type?: string;
   readonly RequestId?: string | undefined;
   readonly DecisionId?: string | undefined;
+  /** The codes of all hazards for which a change was refused. */
+  readonly Hazards?: readonly string[];
 }
 
 /** Whether the cause may be a name that matches nothing. */
@@ -139,6 +163,9 @@ export function mayBeMistyped(error: unknown): boolean {
     // As on AWS, a role that does not exist is one that the caller may not assume.
     if (error.code === "access_denied") return error.denial?.action === "sts:AssumeRole";
     return /NotFound|NoSuchEntity|InvalidParameter|MalformedPolicy/.test(error.awsType);
+  }
+  if (error instanceof HazardError) {
+    return error.hazards.some(({ code }) => /^(?:folder_unknown|environments_broken)$/.test(code));
   }
   if (error instanceof CommandError) return error.exitCode === exitCodes.failure;
   return error instanceof Error && error.name === "ResolveError";
@@ -155,10 +182,7 @@ export function reportFailure(
   headline?: string,
 ): number {
   if (error instanceof SilentExit) {
-    const isJson = command.optsWithGlobals()["output"] === "json";
-    if (advice !== "") {
-      printErr(`${isJson ? JSON.stringify({ Warning: advice }) : oneLine(advice)}\n`);
-    }
+    if (advice !== "") printAdvice(advice, command);
     return error.exitCode;
   }
   const general = failureOf(error, command);
@@ -175,10 +199,14 @@ export function reportFailure(
   if (command.optsWithGlobals()["output"] === "json") {
     const Hint = withRemedy(failure.Hint);
     printErr(`${JSON.stringify({ Error: { ...failure, Message: message, Hint } })}\n`);
+  } else if (error instanceof HazardError) {
+    const lines = `Nothing was changed. ${error.lines.map(oneLine).join("\n")}`;
+    const what = styled("stderr", "red", withoutCredentials(lines));
+    void printEscaped("stderr", `${what}\n${oneLine(withRemedy(failure.Hint))}\n`);
   } else {
     // A denial's hint already has its decision ID, which is enough to find it in the audit log.
-    const requestId = failure.DecisionId === undefined ? failure.RequestId : undefined;
-    const request = requestId === undefined ? "" : `, request ${requestId}`;
+    const request =
+      !failure.DecisionId && failure.RequestId ? `, request ${failure.RequestId}` : "";
     const type = failure.Type === undefined ? "" : ` (${failure.Type}${request})`;
     const cause = isCallError(error) ? error.denial : undefined;
     const denial = splitDenial(failure.Code, message, cause, findNeededLevel(command, cause));
@@ -191,6 +219,11 @@ export function reportFailure(
     void printEscaped("stderr", `${what}${denial ? "\n" : " "}${rest}\n`);
   }
   return failure.ExitCode;
+}
+
+function printAdvice(advice: string, command: Command): void {
+  const isJson = command.optsWithGlobals()["output"] === "json";
+  printErr(`${isJson ? JSON.stringify({ Warning: advice }) : oneLine(advice)}\n`);
 }
 
 /** The general advice for a service token is to give up, so a specific remedy takes its place. */
@@ -227,7 +260,9 @@ const codesByName: Readonly<Record<string, string>> = {
 function failureOf(error: unknown, command: Command): Failure {
   if (error instanceof CommandError) {
     const Code = error.exitCode === exitCodes.unreachable ? "unreachable" : error.code;
-    return { Code, Message: error.message, Hint: error.hint, ExitCode: error.exitCode };
+    const failure = { Code, Message: error.message, Hint: error.hint, ExitCode: error.exitCode };
+    if (!(error instanceof HazardError)) return failure;
+    return { ...failure, Hazards: [...new Set(error.hazards.map(({ code }) => code))] };
   }
   if (isCallError(error)) {
     return {

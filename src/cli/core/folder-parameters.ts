@@ -35,6 +35,9 @@ const byCommand: Readonly<Partial<Record<string, typeof byPlaceholder>>> = {
   "secret readers": { secret: "folder" },
   promote: { destination: "environment" },
   copy: { destination: "folder" },
+  export: { prefix: "folder" },
+  restore: { prefix: "folder" },
+  run: { prefix: "folder" },
   // These prefixes concern names that the region need not have, so it cannot say what they mean.
   backup: { prefix: undefined },
   import: { prefix: undefined },

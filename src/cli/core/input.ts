@@ -140,10 +140,8 @@ export interface PlanOptions {
 
 const dryRunOption = new Option("--dry-run", "show the plan and change nothing");
 export const yesOption = new Option("-y, --yes", "do not prompt for confirmation");
-export const breakOption = new Option(
-  "--force",
-  "save even if an environment would no longer resolve",
-);
+export const forceOption = new Option("--force", "go on in spite of hazards");
+export const noProtectOption = new Option("--no-protect", "do not protect a new production");
 export const planOptions = [dryRunOption, yesOption];
 
 export interface ProposeOptions extends PlanOptions {
@@ -207,20 +205,15 @@ export async function agrees(question: string): Promise<boolean> {
   return meansYes(await promptForLine(`${oneLine(question)} [y/N] `));
 }
 
-/** Like `agrees`, for an offer that most people should accept. An empty line accepts it. */
-export async function agreesByDefault(question: string): Promise<boolean> {
-  return /^(?:y|yes|)$/i.test(await promptForLine(`${oneLine(question)} [Y/n] `, "n"));
-}
-
-/** Returns the line without the white space around it, or `atEnd` if the input ends first. */
-export async function promptForLine(question: string, atEnd = ""): Promise<string> {
+/** Returns the line without the white space around it. It is empty if the input ends first. */
+export async function promptForLine(question: string): Promise<string> {
   const { createInterface } = await import("node:readline");
   using _paused = pauseProgress();
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   const typed = await new Promise<string>((resolve) => {
     // A pipe may end without a line.
     lines.once("line", resolve).once("close", () => {
-      resolve(atEnd);
+      resolve("");
     });
     lines.question(question, resolve);
   });

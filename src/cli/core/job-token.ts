@@ -1,5 +1,6 @@
 // Fetches the OIDC token of a job in GitHub Actions, and keeps it fresh. GitHub's tokens last only
 // minutes, whereas `run --watch`, the agent and a long import may run for hours.
+import { setTimeout as pause } from "node:timers/promises";
 import { isObject, jsonIfAny } from "../../base/json-object.ts";
 import { failureOf, sendRequest } from "../../base/outbound-http.ts";
 import { SettingsError } from "../../client/environment.ts";
@@ -8,9 +9,10 @@ import { claimsOf } from "./workload-token.ts";
 import { defaultAudience } from "../../contract/environment-metadata.ts";
 
 /** These are listed in docs/reference/limits.md. */
-const timeoutMs = 10_000;
+const timeoutMs = 5_000;
 const maxBytes = 64 * 1024;
-const maxAttempts = 3;
+const maxAttempts = 5;
+const firstPauseMs = 250;
 const minRenewalMs = 1_000;
 const maxRenewalMs = 3_600_000;
 const retryMs = 5_000;
@@ -54,11 +56,11 @@ function halfLifeMs(token: string): number {
 
 async function fetchToken(service: TokenService): Promise<string> {
   const url = withAudience(service.url);
-  const signal = AbortSignal.timeout(timeoutMs);
   for (let attempt = 1; ; attempt += 1) {
-    const outcome = await requestToken(url, service.bearer, signal);
+    const outcome = await requestToken(url, service.bearer);
     if (typeof outcome === "string") return outcome;
     if (!outcome.isTransient || attempt === maxAttempts) throw cannotFetch(outcome.reason);
+    await pause(firstPauseMs * 2 ** (attempt - 1));
   }
 }
 
@@ -79,22 +81,21 @@ interface Failure {
   readonly isTransient: boolean;
 }
 
-async function requestToken(
-  url: URL,
-  bearer: string,
-  signal: AbortSignal,
-): Promise<string | Failure> {
+async function requestToken(url: URL, bearer: string): Promise<string | Failure> {
+  const signal = AbortSignal.timeout(timeoutMs);
   const headers = { authorization: `Bearer ${bearer}` };
   try {
     const { status, body } = await sendRequest(url, { headers, signal, maxBytes });
-    if (status !== 200) return { reason: `status ${status}`, isTransient: status >= 500 };
+    if (status !== 200) {
+      return { reason: `status ${status}`, isTransient: status >= 500 || status === 429 };
+    }
     const content = jsonIfAny(body);
     const token = isObject(content) ? content["value"] : undefined;
     if (typeof token === "string" && "sub" in claimsOf(token)) return token;
     return { reason: "the response has no token", isTransient: false };
   } catch (error) {
     const reason = signal.aborted ? `no response in ${timeoutMs / 1_000} s` : failureOf(error);
-    return { reason, isTransient: !signal.aborted };
+    return { reason, isTransient: true };
   }
 }
 

@@ -37,8 +37,10 @@ export interface Output {
   readonly sections?: readonly Output[];
   /** Like `text`, but printed byte for byte. Only for a value that the user requested raw. */
   readonly raw?: Uint8Array | string;
-  /** Ends the result. If it is incomplete, the exit code is 1. */
+  /** Ends the result. Unless it is clear, the command fails. */
   readonly verdict?: Verdict | undefined;
+  /** The verdict's findings only inform, as the rows of a list do, so only a gap is a failure. */
+  readonly isInformative?: boolean;
   /** Replaces the heading of the verdict. */
   readonly lastLines?: (gaps: readonly string[]) => readonly string[];
   /** The result is printed, and the exit code is 1. */
@@ -85,7 +87,8 @@ export async function print(
 function withVerdict({ verdict: own, ...output }: Output, command: Command): Output {
   if (own === undefined) return output;
   const verdict = { ...own, gaps: own.gaps.concat(holdNotices.get(command) ?? []) };
-  const isFailure = output.isFailure === true || verdict.gaps.length > 0;
+  const hasFindings = verdict.findings > 0 && output.isInformative !== true;
+  const isFailure = output.isFailure === true || hasFindings || verdict.gaps.length > 0;
   const isRows = formatOf(command) === "text" && (output.text ?? output.sections) === undefined;
   if (!isRows && !isStructured(command)) {
     const lines = output.lastLines

@@ -1,4 +1,4 @@
-// A user must not take a list for the folder if it has fewer secrets than that, or more.
+// A user must not take a list for the folder if it has fewer secrets than that.
 import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import { isCallError } from "./errors.ts";
@@ -56,12 +56,4 @@ export async function warnIfPartial(
   const warning = warningOf(await partialListNotice(client, prefix ?? ""));
   if (warning !== undefined) printWarning(warning, self);
   return warning !== undefined;
-}
-
-/** For a prefix that is a folder without its slash, and so also matches the folder's siblings. */
-export function siblingWarning(prefix: string, names: readonly string[]): string | undefined {
-  const isInside = (name: string): boolean => name.startsWith(`${prefix}/`);
-  const sibling = names.some(isInside) ? names.find((name) => !isInside(name)) : undefined;
-  if (sibling === undefined || prefix.endsWith("/")) return undefined;
-  return `Without a final slash, ${prefix} also matches ${sibling}. For the folder, write ${prefix}/.`;
 }

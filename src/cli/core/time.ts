@@ -1,6 +1,7 @@
 // The values of options that take a time or a duration.
 import { InvalidArgumentError, Option } from "commander";
 import { dateMs, durationMs } from "../../base/time-text.ts";
+import { UsageError } from "./errors.ts";
 
 const dayMs = 86_400e3;
 
@@ -26,6 +27,12 @@ export function pastTime(text: string): number {
   }
   if (ms > Date.now()) throw new InvalidArgumentError("Expected a time in the past.");
   return ms;
+}
+
+/** A period that ends before it begins has no events, which would look like a result. */
+export function requirePeriod({ since, until }: Record<string, string | number | undefined>): void {
+  if (since === undefined || until === undefined || since < until) return;
+  throw new UsageError("--until must be later than --since");
 }
 
 export function atOption(what: string): Option {

@@ -2,7 +2,6 @@
 import { textOf } from "../../base/bytes.ts";
 import { UsageError } from "./errors.ts";
 import { readBytes } from "./input.ts";
-import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export function splitAssignment(text: string): readonly [key: string, value: string | undefined] {
   const at = text.indexOf("=");
@@ -37,7 +36,7 @@ export async function promptForValues(
     if (await prompt.hasMore()) {
       throw new UsageError("The prompt takes one line: pipe a value that has several");
     }
-  } else values.push(await readValue("-"));
+  } else values.push(withoutFinalNewline(await readValue("-")));
   if (!values.includes("")) return values;
   throw new UsageError(`No value was entered for a key without "=": ${ifEmpty}`);
 }
@@ -48,8 +47,11 @@ export async function readValue(file: string): Promise<string> {
   throw new UsageError("Cannot store the value as text: it is not UTF-8; encode it as base64");
 }
 
-/** For a single word that ends with a line break, as `echo` leaves it. */
-export function newlineWarning(value: string): string | undefined {
-  if (!/^[^\s{[][^\n]*\n$/.test(value)) return undefined;
-  return `The value ends with a newline, which is stored with it. Use printf in place of echo, or ${quotedCommand("set")}.`;
+/**
+ * Removes the newline that `echo` leaves after a single line. Longer text stays exact, because
+ * OpenSSH rejects a key that lacks its final newline.
+ */
+export function withoutFinalNewline(piped: string): string {
+  const hasSecondLine = /\n[^\r\n]/.test(piped);
+  return hasSecondLine ? piped : piped.replace(/\r?\n$/, "");
 }

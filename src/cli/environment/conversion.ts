@@ -27,6 +27,8 @@ export interface Application {
   readonly prefix: string;
   /** By folder. */
   readonly defined: Definitions;
+  /** With --no-protect this is false, and a new production gets no protection. */
+  readonly protect?: boolean;
   readonly self: Command;
 }
 
@@ -36,13 +38,13 @@ interface Batch extends Checked {
 
 /** A batch that the server accepts, or else a message that says why there is none. */
 export async function planDefinitions(
-  { client, self }: Application,
+  { client, protect }: Application,
   wanted: Definitions,
 ): Promise<Batch | string> {
   try {
     const changes = await planFirstDefinitions(client, wanted);
     if (typeof changes === "string") return changes;
-    return { ...(await checkChanges(client, changes, {}, self)), changes };
+    return { ...(await checkChanges(client, changes, { protect })), changes };
   } catch (error) {
     if (!isCallError(error) || isOutage(error.code)) throw error;
     return error.message;

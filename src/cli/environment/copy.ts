@@ -16,20 +16,17 @@ import {
   type CopyPlan,
   type DefinitionExtender,
 } from "../../features/environments/shared/plan-copy.ts";
-import {
-  describeAffectedShares,
-  type PossibleShare,
-  type Share,
-} from "../../features/environments/shared/shares.ts";
+import { type PossibleShare, type Share } from "../../features/environments/shared/shares.ts";
 import { checkChanges } from "../changes/check.ts";
 import { consentTo } from "../changes/effect.ts";
 import { CommandFailure } from "../core/errors.ts";
 import type { PlanOptions } from "../core/input.ts";
 import { printEachWarning, type Output } from "../core/output.ts";
+import { describeProtection } from "../../features/environments/shared/effect-findings.ts";
 import { sharesToOffer } from "../../features/environments/shared/effect.ts";
 
 interface CopyOptions extends PlanOptions {
-  /** With --no-protect, the original's protection is not copied. */
+  /** With --no-protect, no copy is protected. */
   readonly protect?: boolean | undefined;
   readonly extend?: DefinitionExtender;
 }
@@ -56,7 +53,7 @@ export async function copyLike(
   const steps = whole.steps.filter(({ kind }) => kind !== "protection" || protect !== false);
   const plan = { ...whole, steps };
   const { changes, definitions } = plan;
-  const checked = await checkChanges(client, changes, {}, self);
+  const checked = await checkChanges(client, changes, { protect });
   const planned = describeCopy(plan);
   const { writer } = await consentTo(
     client,
@@ -64,7 +61,6 @@ export async function copyLike(
       ...checked,
       changed: changes,
       isCreation: true,
-      warnings: [...(checked.warnings ?? []), ...describeAffectedShares(checked.effect)],
       lines: [
         ...listUnder("Would copy", folders, planned),
         ...plan.omissions.map(describeOmission),
@@ -83,6 +79,7 @@ export async function copyLike(
   const copied = describeCopy({ definitions, steps: made });
   const lines = [
     ...listUnder(dryRun ? "Would copy" : "Copied", folders, copied),
+    ...(checked.protects ?? []).map(describeProtection),
     ...omissions.map(describeOmission),
     neverCopied,
   ];

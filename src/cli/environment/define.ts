@@ -1,4 +1,4 @@
-// `env create`, `env update` and `env delete`. Each is one batch, which the server checks.
+// `env create` and `env update`. Each is one batch, which the server checks.
 import type { Command } from "commander";
 import { secretNameIn } from "../../base/arn.ts";
 import { assert } from "../../base/assert.ts";
@@ -6,7 +6,6 @@ import { durationMs } from "../../base/time-text.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import {
-  definitionName,
   definitionText,
   parseDefinition,
   type Definition,
@@ -14,15 +13,14 @@ import {
 import {
   extendDefinition,
   planDefinition,
-  planDeletion,
   definitionChange,
 } from "../../features/environments/shared/plan-definition.ts";
-import { describeRemainingTokens } from "../../features/grants/shared/remaining-tokens.ts";
+import type { Hazard } from "../../contract/hazards.ts";
 import { planLines } from "../changes/plan.ts";
 import { type Change } from "../core/batches.ts";
-import { CommandFailure, firstRemedies, unlessDenied, UsageError } from "../core/errors.ts";
+import { CommandFailure, firstRemedies, HazardError, UsageError } from "../core/errors.ts";
 import { confirmPlan, type ProposeOptions, mayPrompt } from "../core/input.ts";
-import { printEachWarning, printWarning, type Output } from "../core/output.ts";
+import { printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
 import {
   emptyDefinition,
@@ -34,27 +32,19 @@ import { offerProposal, propose, sendProposal } from "./propose.ts";
 import { deleteOfflineCopies, openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
 import {
-  describeExistingShares,
   sharesNeededBy,
   withShares,
   type PossibleShare,
 } from "../../features/environments/shared/shares.ts";
-import {
-  offerShares,
-  offerToUnshare,
-  requireShares,
-  shareLines,
-  adviseShare,
-} from "../changes/sharing.ts";
+import { offerShares, requireShares, shareLines, adviseShare } from "../changes/sharing.ts";
 import { lockedOutIn } from "../../features/environments/shared/effect.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
-import { checkChanges, isBreak, type Checked } from "../changes/check.ts";
+import { checkChanges, type Checked } from "../changes/check.ts";
 import { setProtection } from "./protection.ts";
 
 type Flag = "include" | "use" | "allow";
 
 export type DefineOptions = ProposeOptions & {
-  readonly force?: true;
   readonly share?: true;
   readonly like?: string;
   readonly offline?: string;
@@ -175,27 +165,18 @@ async function define(
     const text = await shareOnly(session, shares, options, self);
     return { json: { ...json, Changed: false, LockedOut: [] }, text };
   }
-  const { changes, remarks, needsConsent } = await planDefinition(session, wanted);
-  const { client } = session;
-  const warnings = before ? [] : await describeExistingShares(client, home);
+  const { changes, remarks, hazards } = await planDefinition(session, wanted);
   const submit = async (choices: DefineOptions): Promise<Output> => {
-    const checked = await check(session, changes, choices, self).catch(
-      adviseShare(session, wanted.uses),
-    );
+    const checked = await check(session, changes, choices).catch(adviseShare(session, wanted.uses));
     const { effect } = checked;
     const lockedOut = effect ? lockedOutIn(effect, { shares }) : [];
-    // A person is asked about the effect anyway, after the offer of shares.
-    const needsYes = mayPrompt(self) ? shares.length > 0 : lockedOut.length > 0;
     const plan: Plan = {
       ...checked,
       changes,
-      lines: [
-        ...differences(before ?? emptyDefinition, wanted),
-        ...remarks.map(oneLine),
-        ...warnings,
-      ],
+      lines: [...differences(before ?? emptyDefinition, wanted), ...remarks.map(oneLine)],
       verbs: before ? ["Would update", "Updated"] : ["Would create", "Created"],
-      needsConsent: needsConsent || needsYes,
+      hazards,
+      needsConsent: mayPrompt(self) && shares.length > 0,
       shares: options.share && shares,
       isCreation: before === undefined,
     };
@@ -206,31 +187,37 @@ async function define(
       ...effectJson(effect),
     };
     if (!choices.propose) return { json: result, text: await apply(session, plan, choices, self) };
-    const consent = plan.needsConsent ? choices : ({ ...choices, yes: true } as const);
-    return propose(session, { ...plan, json: result }, consent, self);
+    return propose(session, { ...plan, json: result }, { ...choices, yes: true }, self);
   };
   if (options.propose) return submit(options);
   let output: Output;
   try {
     output = await submit(options);
   } catch (error) {
+    if (error instanceof HazardError) adviseFlags(error, session, options);
     return submit({ ...options, ...(await offerProposal(error, session, changes, self)) });
   }
-  if (!options.dryRun) await cleanUp(session, wanted, self);
+  if (!options.dryRun && offlineMs(wanted) < offlineMs(before)) {
+    await deleteOfflineCopies(session.environment, self);
+  }
   return output;
 }
 
-async function cleanUp(session: Session, wanted: Definition, self: Command): Promise<void> {
-  const { definition: before, environment } = session;
-  if (offlineMs(wanted) < offlineMs(before)) await deleteOfflineCopies(environment, self);
-  if (hasMoreSources(before, wanted)) await offerToUnshare(session, wanted, self);
-}
-
-function hasMoreSources(
-  one: Definition = emptyDefinition,
-  { include, uses }: Definition = emptyDefinition,
-): boolean {
-  return [...one.include, ...one.uses].some((each) => ![...include, ...uses].includes(each));
+/** The table's remedies name other commands, although a flag of this one does the same. */
+function adviseFlags(
+  error: HazardError,
+  { definition }: Session,
+  { share }: { readonly share?: boolean | undefined },
+): void {
+  const codes = error.hazards.map(({ code }) => code);
+  if (!share && codes.includes("reader_locked_out")) {
+    firstRemedies.set(
+      error,
+      "To share its sources with everyone who has a grant on it, add --share.",
+    );
+  } else if (definition === undefined && codes.includes("environments_broken")) {
+    firstRemedies.set(error, "Add any --use or --allow that is named above to this command.");
+  }
 }
 
 /** The shares that `--share` makes before the change. */
@@ -279,91 +266,33 @@ function differences(before: Definition, after: Definition): readonly string[] {
   );
 }
 
-export async function remove(name: string, options: DefineOptions, self: Command): Promise<Output> {
-  using session = await openEnvironment(await definable(name, "required"), "write", self);
-  const { home } = session;
-  const deletion = planDeletion(session);
-  if ("problem" in deletion) {
-    const { code, problem } = deletion;
-    const advice =
-      code === "access_denied"
-        ? "Ask an administrator to delete it."
-        : `Remove some with ${quotedCommand("edit", { environment: name })} first.`;
-    throw new CommandFailure(code, `Nothing was changed: ${problem}`, advice);
-  }
-  const { changes, leased } = deletion;
-  const lines = planLines([
-    ...changes.map((each) => ({ ...each, detail: "" })),
-    ...leased.map((each) => ({ action: "keep", name: each, detail: "it is leased" })),
-  ]);
-  const checked = await check(session, changes, options, self);
-  const tokens = await describeRemainingTokens(
-    (each) => session.client.listServiceTokens(each),
-    home,
-  );
-  printEachWarning(tokens, self);
-  const plan: Plan = {
-    ...checked,
-    changes,
-    lines,
-    verbs: ["Would delete", "Deleted"],
-    needsConsent: true,
-  };
-  const text = await apply(session, plan, options, self);
-  const DryRun = options.dryRun === true;
-  if (!DryRun) {
-    await deleteOfflineCopies(session.environment, self);
-    await offerToUnshare(session, undefined, self);
-  }
-  return {
-    json: {
-      Folder: home,
-      Deleted: changes.map((each) => each.name),
-      DryRun,
-      ...effectJson(checked.effect),
-    },
-    text: DryRun ? text : `${text} ${await undoAdvice(session)}`,
-  };
-}
-
-async function undoAdvice({ client, home }: Session): Promise<string> {
-  const deleted = await unlessDenied(client.describeSecret({ secretId: definitionName(home) }));
-  const at =
-    deleted?.deletedDate === undefined ? "TIME" : new Date(deleted.deletedDate - 1).toJSON();
-  return `For 30 days, ${quotedCommand("restore", { prefix: home, at })} brings it back.`;
-}
-
-/** Without --force, this function throws if an environment would no longer resolve. */
-async function check(
+export async function check(
   session: Session,
   changes: readonly Change[],
-  { force, propose: isProposal }: DefineOptions,
-  self: Command,
+  { propose: isProposal, protect }: DefineOptions,
 ): Promise<Checked> {
   if (isProposal) {
     const { effect } = await sendProposal(session, changes, { dryRun: true, withEffect: true });
     return { effect };
   }
-  const options = { mustResolve: force ? undefined : changes };
-  return checkChanges(session.client, changes, options, self).catch((error: unknown) => {
-    // The server advises `env update`, which needs the environment to exist.
-    const advice = "Add any --use or --allow that is named above to this command.";
-    if (session.definition === undefined && isBreak(error)) firstRemedies.set(error, advice);
-    throw error;
+  return checkChanges(session.client, changes, {
+    protect,
+    allow: session.environment.project?.allow,
   });
 }
 
-interface Plan extends Checked {
+export interface Plan extends Checked {
   readonly changes: readonly Change[];
   readonly lines: readonly string[];
   readonly verbs: readonly [planned: string, done: string];
+  readonly hazards?: readonly Hazard[];
   readonly needsConsent: boolean;
   readonly isCreation?: boolean;
   readonly shares?: readonly PossibleShare[] | undefined;
 }
 
 /** Returns what to print. */
-async function apply(
+export async function apply(
   { client, environment, home }: Session,
   { changes, verbs: [planned, done], needsConsent, ...plan }: Plan,
   options: DefineOptions,

@@ -9,7 +9,6 @@ import { ignoreErrorCodes } from "../../features/environments/shared/read-defini
 import {
   findLostProtection,
   prepareRename,
-  warnOfStrandedOverrides,
 } from "../../features/environments/shared/carried-settings.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { CommandFailure, reportFailure, SilentExit, UsageError } from "../core/errors.ts";
@@ -133,9 +132,6 @@ async function protectRenamed(session: Session, wanted: Map<string, Wanted>): Pr
     };
     const existing = session.variables.get(name);
     const gone = former.find((each) => wanted.get(each.name)?.value === undefined);
-    const notes = gone
-      ? await warnOfStrandedOverrides(session.client, session.home, gone.name)
-      : [];
     if (existing?.prefix === session.home) {
       // If every variable keeps its name, as in a key rollover, the right to write is enough.
       const loss = await ignoreErrorCodes(
@@ -147,12 +143,11 @@ async function protectRenamed(session: Session, wanted: Map<string, Wanted>): Pr
           `${loss}; to store it anyway, use ${quotedCommand("set", name, { environment: session.environment.name })}`,
         );
       }
-      wanted.set(name, { value, notes });
       continue;
     }
     const wish = await prepareRename(session.client, former);
     if ("reason" in wish) reject(wish.reason);
-    else wanted.set(name, { ...wish, value, notes: [...(wish.notes ?? []), ...notes] });
+    else wanted.set(name, { ...wish, value });
   }
 }
 

@@ -41,7 +41,6 @@ const input: Input = { what: "the source", limitBytes: 1024 * 1024 };
 interface ImportOptions extends TransferOptions, FileOptions {
   readonly plain?: readonly string[];
   readonly kmsKey?: string;
-  readonly force?: true;
   readonly propose?: true;
 }
 

@@ -10,11 +10,12 @@ import { appendFileSync, fstatSync, statSync, truncateSync, type Stats } from "n
 import type { Command } from "commander";
 import { printValue } from "../../base/terminal.ts";
 import { readFailure } from "../../base/text-file.ts";
+import { jsonIfAny } from "../../base/json-object.ts";
+import { switchOrSmallNumber } from "../../contract/obvious-settings.ts";
+import { sensitivityOf } from "../../contract/sensitive.ts";
+import { partsOf } from "../../contract/value-parts.ts";
 import { ResolveError } from "../../contract/references.ts";
-import {
-  describeWhatItControls,
-  isReservedInProject,
-} from "../../features/environments/shared/guarded-names.ts";
+import { isGuardedInEnvironment } from "../../features/environments/shared/guarded-names.ts";
 import { isSetting } from "../../features/environments/shared/variables.ts";
 import { attempt } from "../core/attempt.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
@@ -27,13 +28,30 @@ type Values = ReadonlyMap<string, string>;
 
 /** Masking a shorter part of a value, such as `true` in JSON, would ruin the log. */
 const minPartBytes = 6;
+/** A small number stays one with a sign, two decimals or the comma of a list, such as `-0.5,`. */
+const aroundNumber = /^-|(?:\.\d{1,2})?,?$/g;
 
-export async function exportToJob(requested: string | undefined, self: Command): Promise<Output> {
+/** The runner blocks the first of these names, and sets the others again for each step. */
+const ofRunner =
+  /^(?:NODE_OPTIONS|GITHUB_(?:ACTION(?:S|_PATH|_REF|_REPOSITORY)?|ACTOR(?:_ID)?|(?:API|GRAPHQL|SERVER)_URL|(?:BASE|HEAD)_REF|ENV|EVENT_(?:NAME|PATH)|JOB|OUTPUT|PATH|REF(?:_NAME|_PROTECTED|_TYPE)?|REPOSITORY(?:_OWNER)?(?:_ID)?|RETENTION_DAYS|RUN_(?:ATTEMPT|ID|NUMBER)|SHA|STATE|STEP_SUMMARY|TRIGGERING_ACTOR|WORKFLOW(?:_REF|_SHA)?|WORKSPACE)|RUNNER_(?:ARCH|DEBUG|ENVIRONMENT|NAME|OS|TEMP|TOOL_CACHE|WORKSPACE))$/;
+/** These hold the job's own credentials, or decide which server may receive them. */
+const ofCredentials =
+  /^(?:GITHUB_TOKEN|ACTIONS_(?:ID_TOKEN|RUNTIME|CACHE|RESULTS|ALLOW)_\w+|HOLDFAST_\w*|AWS_SHARED_CREDENTIALS_FILE|(?:AWS|CURL|REQUESTS)_CA_BUNDLE|SSL_CERT_(?:FILE|DIR)|SSLKEYLOGFILE|NODE_(?:EXTRA_CA_CERTS|TLS_REJECT_UNAUTHORIZED))$/;
+
+interface Options {
+  readonly environment?: string | undefined;
+  readonly only?: readonly string[] | undefined;
+  readonly except?: readonly string[] | undefined;
+}
+
+export async function exportToJob(options: Options, self: Command): Promise<Output> {
   const file = findFile();
-  const environment = await environmentOf(requested);
+  const environment = await environmentOf(options.environment);
   using session = await openEnvironment({ ...environment, needs: {} }, "read", self);
-  const values = await readValues(session);
-  const commands = findMasks(session, values).map((each) => `::add-mask::${escapeData(each)}\n`);
+  const values = await readValues(session, options);
+  // The runner decodes escapes such as %0A in a command.
+  const masks = findMasks(session, values).map((each) => each.replaceAll("%", "%25"));
+  const commands = masks.map((each) => `::add-mask::${each}\n`);
   if ((await printValue(commands.join(""))) === "closed") {
     throw nothingWritten("The values could not be masked", "Do not redirect the output.");
   }
@@ -60,40 +78,50 @@ function findFile(): string {
   return file;
 }
 
-/** Returns every variable of the environment, or throws. */
-async function readValues(session: Session): Promise<Values> {
-  await session.read();
+/** Returns every selected variable of the environment, or throws. */
+async function readValues(session: Session, options: Options): Promise<Values> {
+  const [only, except = []] = [options.only, options.except].map((lists) =>
+    lists?.flatMap((each) => each.split(",")),
+  );
+  const names = (only ?? [...session.variables.keys()]).filter((each) => !except.includes(each));
+  await session.read(names);
   await session.attemptUnreadable();
   const [gap] = session.gaps();
   if (gap !== undefined) throw nothingWritten(gap, "A job gets all variables or none.");
-  if (session.variables.size === 0) {
+  // A misspelled name would leave nothing out.
+  for (const name of except) session.require(name);
+  if (names.length === 0) {
     throw new ResolveError(`There is no variable in ${labelOf(session.environment)}`);
   }
-  const problems = [...session.variables.keys()].flatMap((name) => findNameProblem(name) ?? []);
+  const problems = names.flatMap((name) => findNameProblem(name) ?? []);
   if (problems.length > 0) {
-    const hint = "Remove them from the environment, and set them in the workflow.";
+    const hint = "Leave them out with --except.";
     throw nothingWritten(`These names are not allowed: ${problems.join("; ")}`, hint);
   }
   const values = new Map<string, string>();
-  for (const [name, variable] of session.variables) {
-    const value = await session.tryDeliver(variable);
+  for (const name of new Set(names)) {
+    const value = await session.tryDeliver(session.require(name));
     if (typeof value !== "string") throw nothingWritten(value.reason, `Correct ${name} first.`);
     values.set(name, value);
   }
   return values;
 }
 
-/** The runner ignores case where it blocks a name, and on Windows everywhere. */
+/** Windows ignores case, so `Path` would get past the environment's check of PATH. */
 function findNameProblem(name: string): string | undefined {
   const upper = name.toUpperCase();
-  if (/^(?:GITHUB|RUNNER|ACTIONS)_/.test(upper)) return `${name} belongs to GitHub`;
-  if (!isReservedInProject(upper)) return undefined;
-  return `${name} controls ${describeWhatItControls(upper)}`;
+  if (ofRunner.test(upper)) return `${name} belongs to GitHub`;
+  if (ofCredentials.test(upper)) return `${name} could replace or reveal the job's own credentials`;
+  const isDisguised = isGuardedInEnvironment(upper) && !isGuardedInEnvironment(name);
+  return isDisguised ? `${name} could load code, since Windows reads it as ${upper}` : undefined;
 }
 
 /**
- * Returns each secret value however short it is, the credentials inside it such as the password of
- * a URL, and each line of these. A setting counts as a secret if it contains one.
+ * Returns each line of each secret, and the credentials inside it such as the password of a URL. A
+ * setting counts as a secret if it refers to one.
+ *
+ * GitHub hides a mask everywhere, and drops each output of the job that contains one. So a mask is
+ * never only `}`, `true` or `8`.
  */
 function findMasks({ variables, resolver }: Session, values: Values): readonly string[] {
   const revealed = [...resolver.revealed].filter((part) => part !== "");
@@ -105,16 +133,22 @@ function findMasks({ variables, resolver }: Session, values: Values): readonly s
     return hasSecret ? [value] : [];
   });
   const parts = revealed.filter((part) => Buffer.byteLength(part) >= minPartBytes);
-  const masks = [...secrets, ...parts].flatMap((text) => [
-    text,
-    ...text.split(/[\r\n]/).map((line) => line.trim()),
-  ]);
-  return [...new Set(masks)].filter((mask) => mask.trim() !== "");
+  const lines = [...secrets, ...parts]
+    .flatMap(addJsonSecrets)
+    .flatMap((text) => text.split(/[\r\n]/));
+  return [...new Set(lines.map((line) => line.trim()))].filter(
+    (mask) =>
+      /[^\s!-/:-@[-`{-~]/.test(mask) && !switchOrSmallNumber.test(mask.replace(aroundNumber, "")),
+  );
 }
 
-/** The runner ends a line at either character, and decodes exactly these three escapes. */
-function escapeData(text: string): string {
-  return text.replaceAll("%", "%25").replaceAll("\r", "%0D").replaceAll("\n", "%0A");
+/** A log may have JSON in any layout, so its secret strings are masked besides its lines. */
+function addJsonSecrets(text: string): readonly string[] {
+  if (!/^\s*[{[]/.test(text) || jsonIfAny(text) === undefined) return [text];
+  const inner = partsOf(text, undefined, sensitivityOf()).filter(
+    ({ value, kind }) => kind === "sensitive" && value !== text,
+  );
+  return [text, ...inner.flatMap(({ value }) => addJsonSecrets(value))];
 }
 
 /**

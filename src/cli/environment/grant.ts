@@ -2,14 +2,13 @@
 import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import { findNestedEnvironment, grantTarget } from "../../features/environments/shared/shares.ts";
+import { describeRevoked } from "../../features/grants/shared/revocation.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { folderOfReaders } from "../../base/share-holders.ts";
 import type { PutGrantResponse } from "../../generated/public-contract.ts";
-import { allPages } from "../core/connection.ts";
 import { isCallError, UsageError, unlessDenied } from "../core/errors.ts";
-import { agrees, mayPrompt, type PlanOptions } from "../core/input.ts";
-import { printWarning, reply, type Output } from "../core/output.ts";
+import { printEachWarning, printWarning, reply, type Output } from "../core/output.ts";
 import { warnIfMistyped } from "../guesses/names.ts";
 import { shareLines, shareMissing } from "../changes/sharing.ts";
 import { folderPrefix } from "../../base/folder-prefix.ts";
@@ -77,88 +76,27 @@ export async function revokeAccess(
   ...[holder, prefixes, , self]: [string, string[], object, Command]
 ): Promise<Output> {
   warnIfKey(prefixes, (key) => commandLine("key revoke", key, holder), self);
+  // An outer folder comes last, because the caller's own right may depend on its grant.
+  const ordered = [...new Set(prefixes)].toSorted((one, other) => depthOf(other) - depthOf(one));
   const revoke = async (prefix: string): Promise<Output> => {
-    const readers = folderOfReaders(holder);
-    const question = `People who can read ${readers} will lose the access to ${prefix} that this share gives, and may be unable to start environments that use it. End the share?`;
-    if (readers && mayPrompt(self) && !(await agrees(question))) {
-      throw new UsageError(`${prefix} stays shared`);
-    }
-    const { targets, notes } = await chooseRevocations(client, { holder, prefix, prefixes }, self);
-    const warnings = [...notes];
-    const lines: string[] = [];
-    for (const target of targets) {
-      try {
-        warnings.push(...(await client.deleteGrant({ holder, prefix: target })).warnings);
-      } catch (error) {
-        // The holder need not have a grant on the folder itself.
-        if (lines.length > 0 && isCallError(error) && error.code === "grant_not_found") continue;
-        for (const line of [...lines, ...notes]) printWarning(line, self);
-        throw error;
-      }
-      lines.push(`Revoked the grant of ${holder} on ${target}.`);
-    }
-    // An earlier revocation advises the later ones, which this command makes itself.
-    const later = [...targets.slice(1), ...prefixes.slice(prefixes.indexOf(prefix) + 1)];
-    const isDone = (warning: string): boolean =>
-      later.some((each) => isAdviceToRevoke(warning, holder, each));
-    const message = { warnings: [...new Set(warnings)].filter((each) => !isDone(each)) };
-    for (const warning of message.warnings) printWarning(warning, self);
-    return reply("DeleteGrantResponse", message, lines.join("\n"));
+    const laterPrefixes = ordered
+      .slice(ordered.indexOf(prefix) + 1)
+      .filter((each) => folderPrefix(each) !== undefined);
+    const message = await client.deleteGrant({
+      holder,
+      prefix,
+      withInnerGrants: true,
+      laterPrefixes,
+    });
+    printEachWarning(message.warnings, self);
+    return reply("DeleteGrantResponse", message, describeRevoked(holder, prefix, message));
   };
-  return combined(prefixes, await changeEach(prefixes, revoke, self));
+  return combined(prefixes, await changeEach(ordered, revoke, self));
 }
 
-function isAdviceToRevoke(warning: string, holder: string, prefix: string): boolean {
-  return spellingsOf(prefix).some((each) =>
-    warning.endsWith(commandLine("access revoke", holder, each)),
-  );
-}
-
-/** The server takes `shop/dev` for a secret or for `shop/dev/`, and `shop/*` for `shop/`. */
-function spellingsOf(typed: string): readonly string[] {
-  return [typed, folderPrefix(typed) ?? typed];
-}
-
-interface Revocation {
-  readonly holder: string;
-  readonly prefix: string;
-  /** All that the command names. Each of them has its own turn. */
-  readonly prefixes: readonly string[];
-}
-
-/**
- * Offers to revoke the holder's grants inside the folder too. A script gets only a note about them,
- * unless it passes --yes. The folder's own grant comes last, because the caller may depend on it.
- */
-async function chooseRevocations(
-  client: HoldfastClient,
-  { holder, prefix, prefixes }: Revocation,
-  self: Command,
-): Promise<Readonly<Record<"targets" | "notes", readonly string[]>>> {
-  const alone = { targets: [prefix], notes: [] };
-  const folder = folderPrefix(prefix);
-  if (!folder) return alone;
-  const hasOwnTurn = new Set(prefixes.flatMap(spellingsOf));
-  const page = (nextToken?: string) => client.listGrants({ holder, prefix, nextToken });
-  const { grants = [] } = (await unlessDenied(allPages("grants", page))) ?? {};
-  const inside = grants
-    .flatMap(({ level, prefix: target }) => (target === undefined ? [] : { level, target }))
-    .filter(
-      ({ target }) => target.startsWith(folder) && target !== folder && !hasOwnTurn.has(target),
-    )
-    .toSorted((one, other) => other.target.length - one.target.length);
-  if (inside.length === 0) return alone;
-  const named = inside.map(({ level, target }) => `${level} ${target}`).sort();
-  const fact = `${holder} has these grants inside ${folder}: ${named.join(", ")}.`;
-  const targets = [...new Set(inside.map(({ target }) => target))];
-  const isAccepted = mayPrompt(self)
-    ? await agrees(`${fact} Revoke them?`)
-    : self.opts<PlanOptions>().yes === true;
-  if (!isAccepted) {
-    const revoke = commandLine("access revoke", holder, ...targets.toSorted());
-    return { ...alone, notes: [`${fact} They stay. To revoke them: ${revoke}`] };
-  }
-  return { targets: [...targets, prefix], notes: [] };
+/** `shop/*` and `shop/` are at the same depth as `shop`, which may be a secret or that folder. */
+function depthOf(prefix: string): number {
+  return (folderPrefix(prefix) ?? prefix).split("/").length;
 }
 
 export async function grantAccess(
@@ -199,16 +137,8 @@ class Granting {
 
   async put(level: Level, prefix: string): Promise<PutGrantResponse> {
     const { holder, for: durationSeconds } = this.#wanted;
-    const request = { holder, durationSeconds, level, prefix };
-    const prompts = folderOfReaders(holder) !== undefined && mayPrompt(this.#self);
-    const risks = prompts
-      ? (await this.#client.putGrant({ ...request, dryRun: true })).warnings
-      : [];
-    if (risks.length > 0 && !(await agrees(`${risks.join(" ")} Share it?`))) {
-      throw new UsageError(`${prefix} was not shared`);
-    }
-    const response = await this.#client.putGrant(request);
-    for (const warning of response.warnings.slice(risks.length)) printWarning(warning, this.#self);
+    const response = await this.#client.putGrant({ holder, durationSeconds, level, prefix });
+    printEachWarning(response.warnings, this.#self);
     this.#opened.push(response.grant?.prefix ?? prefix);
     return response;
   }
@@ -224,10 +154,8 @@ class Granting {
       isClosed(source) && !response.unusedSources.includes(source);
     const needed = level === "list" ? level : "read";
     const lines = [lineOf(response)];
-    for (const source of withSources ? response.missingSources.filter(isClosed) : []) {
-      if (isLacking(source) || (await this.#acceptsUnused(source))) {
-        lines.push(...(await this.#grantSource(needed, source, response)));
-      }
+    for (const source of withSources ? response.missingSources.filter(isLacking) : []) {
+      lines.push(...(await this.#grantSource(needed, source, response)));
     }
     const lacking = response.missingSources.filter(isLacking);
     const missingShares = response.missingShares.filter(({ source }) => isClosed(source));
@@ -247,16 +175,8 @@ class Granting {
     };
     return {
       ...reply("PutGrantResponse", message, lines.join("\n")),
-      isFailure: withSources && lacking.length > 0,
+      isFailure: response.hasRemainingAccess === true || (withSources && lacking.length > 0),
     };
-  }
-
-  async #acceptsUnused(source: string): Promise<boolean> {
-    printWarning(
-      `An environment's definition still lists ${source}, but no variable refers to it, so the environment works without this grant.`,
-      this.#self,
-    );
-    return !mayPrompt(this.#self) || agrees("Grant it too?");
   }
 
   async #obstacleTo(source: string, granted: string): Promise<string | undefined> {

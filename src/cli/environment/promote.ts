@@ -24,6 +24,9 @@ import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { aligned } from "./show.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { hazard, type Hazard } from "../../contract/hazards.ts";
+import { formatList } from "../../features/environments/shared/effect-findings.ts";
+import { isProduction } from "../../features/environments/shared/stages.ts";
 import { folderOf } from "../../contract/references.ts";
 import { oneLine } from "../../base/terminal.ts";
 
@@ -63,12 +66,28 @@ export async function promote(
   }
   const { plan, skipped } = await planOfPossible(target, wanted, options);
   const left = [...refused, ...skipped];
-  const output = await save(target, plan, { ...options, skipped: left }, self);
+  const output = await save(
+    target,
+    plan,
+    { ...options, skipped: left, hazards: findUnnamedSecrets(target, plan.steps) },
+    self,
+  );
   if (missing.length === 0) {
     const advice = `To replace a value, name its variable; ${quotedCommand("diff", from, to)} shows those that differ.`;
     printWarning(`${destination.name} has every variable of ${origin.name}. ${advice}`, self);
   }
   return { ...output, isFailure: left.length > 0 };
+}
+
+/** A developer's test key must not become production's key because production lacked one. */
+function findUnnamedSecrets(target: Session, steps: readonly Step[]): Hazard[] {
+  const { home, folders, isBareFolder } = target;
+  // The first write defines a production, and protects it.
+  const isProtected = isBareFolder ? isProduction(home) : folders.at(-1)?.isProtected === true;
+  const names = steps.filter(({ isSetting: isPlain }) => !isPlain).map(({ name }) => name);
+  if (!isProtected || names.length === 0) return [];
+  const facts = { environment: home, isProtected, names: formatList(names) };
+  return [hazard("secret_promoted_unnamed", facts)];
 }
 
 /** A folder with a definition is no part of a defined environment around it. */

@@ -14,7 +14,7 @@ import { rethrowExplained } from "./propose.ts";
 import { openEnvironment } from "./regions.ts";
 import { reviewOf } from "./review.ts";
 import type { EnvironmentOptions } from "./session.ts";
-import { describeAffectedShares, withShares } from "../../features/environments/shared/shares.ts";
+import { withShares } from "../../features/environments/shared/shares.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
 import { Writer } from "../changes/writer.ts";
 
@@ -109,7 +109,6 @@ export function approve(proposalId: string, options: Options, self: Command): Pr
       client,
       {
         effect,
-        warnings: describeAffectedShares(effect),
         changed: folder,
         reviewed: review.review,
         lines: prompts ? [reviewOf(review, options).text] : [],

@@ -6,10 +6,11 @@ import { plainTag } from "../../contract/sensitive.ts";
 import type { BatchEffect, CreateProposalResponse } from "../../generated/public-contract.ts";
 import { splitIntoBatches, type Change } from "../core/batches.ts";
 import { CommandFailure, firstRemedies, isCallError } from "../core/errors.ts";
+import { consentOfFlags } from "../core/hazards.ts";
 import { maxReasonLength, promptForLine, mayPrompt } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
-import { listsAround } from "./checked-batch.ts";
+import { listsAround } from "./plain-lists.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
 
@@ -97,7 +98,7 @@ export async function requireOffer(
 ): Promise<void> {
   const hasFlag = self.options.some(({ long }) => long === "--propose");
   if (!isCallError(error) || error.code !== "access_denied" || !hasFlag) throw error;
-  if (self.opts<EnvironmentOptions>().force || !(await couldPropose(session, changes))) throw error;
+  if (consentOfFlags(self).force || !(await couldPropose(session, changes))) throw error;
   firstRemedies.set(error, "To have the change reviewed, add --propose --reason TEXT.");
   if (!mayPrompt(self)) throw error;
 }

@@ -1,7 +1,6 @@
 // `holdfast rename`: shows the plan of a rename, asks, and applies it as one batch.
-import { breakMessage } from "../../features/environments/shared/effect.ts";
-import type { BatchEffect } from "../../generated/public-contract.ts";
 import type { Command } from "commander";
+import { breakMessage } from "../../features/environments/shared/effect.ts";
 import { isVariableName } from "../../features/environments/shared/changes.ts";
 import { fetchDefinitions } from "../../features/environments/shared/read-definitions.ts";
 import {
@@ -11,21 +10,22 @@ import {
 } from "../../features/environments/shared/rename.ts";
 import type { Rename } from "../../features/environments/shared/renamed-references.ts";
 import { withShares } from "../../features/environments/shared/shares.ts";
-import { checkChanges, isBreak } from "../changes/check.ts";
+import { checkChanges } from "../changes/check.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
 import { planLines } from "../changes/plan.ts";
 import { splitIntoBatches } from "../core/batches.ts";
-import { CommandFailure, unlessDenied, UsageError } from "../core/errors.ts";
-import { printWarning, type Output } from "../core/output.ts";
+import { CommandFailure, firstRemedies, HazardError, UsageError } from "../core/errors.ts";
+import { passHazards } from "../core/hazards.ts";
+import type { Output } from "../core/output.ts";
+import { hazard } from "../../contract/hazards.ts";
 import { environmentOf, findFolderProject, type Environment } from "../run/project.ts";
-import { listsAround, rethrowAsRejected } from "./checked-batch.ts";
+import { listsAround } from "./plain-lists.ts";
 import { openEnvironment } from "./regions.ts";
 import { warnOfOverrides } from "./save.ts";
 import { Session, type EnvironmentOptions } from "./session.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { checkAll } from "../../contract/permissions.ts";
 import type { Project } from "../run/project-file.ts";
-import { allPages } from "../core/connection.ts";
 import { moveAdvice } from "../guesses/move-advice.ts";
 import { folderOf } from "../../contract/references.ts";
 
@@ -38,7 +38,7 @@ export async function renameVariable(
   options: RenameOptions,
   self: Command,
 ): Promise<Output> {
-  const { all, force, dryRun = false, yes = false } = options;
+  const { all, dryRun = false, yes = false } = options;
   if (![rename.from, rename.to].every(isVariableName) || rename.from === rename.to) {
     const expected = "Expected two different names of variables, such as DB_HOST PGHOST";
     throw new UsageError(mayMeanApplications(rename) ? `${expected}. ${moveAdvice}` : expected);
@@ -52,25 +52,10 @@ export async function renameVariable(
   using first = await openEnvironment(environment, "write", self);
   const { client } = first;
   const sessions = project ? await openApplication(first, project, self) : [first];
-  const { changes, warnings, wanted } = await planIn(first, sessions, rename);
+  const { changes, warnings, hazards, wanted } = await planIn(first, sessions, rename);
   const around = (await Promise.all(sessions.map(listsAround))).flat();
   const lists = [...new Map(around.map((list) => [list.join(), list])).values()];
-  const mustResolve = force ? undefined : changes;
-  const refuseBreak = (message: string): never => {
-    const hint = adviseOnReferences(sessions, changes, rename);
-    throw new CommandFailure("variable_rejected", `Nothing was changed. ${message}`, hint);
-  };
-  const checked = await checkChanges(client, changes, { lists, mustResolve }, self).catch(
-    (error: unknown) => {
-      if (!isBreak(error)) throw error;
-      return refuseBreak(error.message);
-    },
-  );
-  // Any protected rename needs --override-protection, so a broken reference also needs --force.
-  const broken = force ? undefined : checked.effect && breakMessage(checked.effect);
-  if (broken !== undefined) refuseBreak(broken);
-  requireSameCopies(checked.effect, rename);
-  const openings = await describeOpenings(first, wanted, rename);
+  const checked = await checkChanges(client, changes, { lists });
   const rows = rowsOf(wanted, rename);
   const summary = (verb: string): string => `${verb} ${rename.from} to ${rename.to}.`;
   const { shares, lines, writer } = await consentTo(
@@ -78,16 +63,20 @@ export async function renameVariable(
     {
       ...checked,
       changed: changes,
-      warnings: [...warnings.map((each) => `${each}.`), ...openings, ...(checked.warnings ?? [])],
+      hazards,
+      warnings: [...warnings.map((each) => `${each}.`), ...(checked.warnings ?? [])],
       lines: planLines(rows),
       summary: summary("Would rename"),
       mustConfirm: !dryRun && !yes,
     },
     self,
-  );
-  if (!dryRun) {
-    await withShares(client, shares, () => writer.apply(changes)).catch(rethrowAsRejected);
-  }
+  ).catch((error: unknown) => {
+    if (error instanceof HazardError && checked.effect && breakMessage(checked.effect)) {
+      firstRemedies.set(error, adviseOnReferences(sessions, changes, rename));
+    }
+    throw error;
+  });
+  if (!dryRun) await withShares(client, shares, () => writer.apply(changes));
   warnOfOverrides(first, [{ name: rename.from }], self);
   const Plan = rows.map(({ name, action, detail }) => ({
     Name: name,
@@ -125,56 +114,6 @@ function adviseOnReferences(
   return `First set each variable that refers to ${from} there to a plain value, and repeat the rename. Then run ${updates.join(" and ")}, and let the variable refer to ${to}.`;
 }
 
-/** A sync selects variables by name. Throws if the rename would start or stop a copy. */
-function requireSameCopies(effect: BatchEffect | undefined, { from, to }: Rename): void {
-  const refusal = (problem: string, hint: string): Error =>
-    new CommandFailure("variable_rejected", `Nothing was changed: ${problem}`, hint);
-  const both = `so that its list of --only or --except has both ${from} and ${to}`;
-  for (const { folders, syncs } of effect?.environments ?? []) {
-    const sync = syncs.find(({ exposed, dropped }) => exposed.length + dropped.length > 0);
-    if (sync === undefined) continue;
-    const { name = "", destination, exposed } = sync;
-    const environment = folders.at(-1);
-    const outcome =
-      exposed.length > 0
-        ? `leaves out ${from} but not ${to}, and would send the value to ${destination}`
-        : `copies ${from} but not ${to}, and would delete the value at ${destination}`;
-    throw refusal(
-      `the sync ${name} of ${environment} ${outcome}`,
-      `An owner first runs ${quotedCommand("sync update", name, { environment })}, ${both}.`,
-    );
-  }
-  if (effect?.hiddenSyncCrossings) {
-    throw refusal(
-      `a sync that you may not see might copy only one of ${from} and ${to}`,
-      `An administrator sees which with this command and --dry-run. Its owner must update it, ${both}.`,
-    );
-  }
-}
-
-/** Names the grants on exactly the new secrets, as far as the caller may list them. */
-async function describeOpenings(
-  { client }: Session,
-  wanted: RenamePlan["wanted"],
-  { to }: Rename,
-): Promise<string[]> {
-  const sentences: string[] = [];
-  for (const [folder, wishes] of wanted) {
-    if (!wishes.has(to)) continue;
-    const prefix = folder + to;
-    const page = (nextToken?: string) => client.listGrants({ prefix, nextToken });
-    const { grants = [] } = (await unlessDenied(allPages("grants", page))) ?? {};
-    const named = grants
-      .filter((each) => each.prefix === prefix)
-      .map(({ level, holder }) => `${level} to ${holder}`);
-    if (named.length === 0) continue;
-    sentences.push(
-      `${prefix} already has grants, which will apply to the value: ${named.join(", ")}.`,
-    );
-  }
-  return sentences;
-}
-
 async function requireProject(): Promise<Project> {
   const project = (await findFolderProject())?.project;
   if (project !== undefined) return project;
@@ -201,8 +140,7 @@ async function openApplication(
   if (application !== undefined) {
     const check = { action: "secretsmanager:DescribeSecret", resource: `${application}ANY/ANY` };
     if (!(await checkAll(client, [check])).every(Boolean)) {
-      const warning = `You may not see all of ${application}, and only the environments that you see are renamed.`;
-      printWarning(warning, self);
+      await passHazards([hazard("rename_incomplete", { application })], self);
     }
     const defined = await fetchDefinitions(client, { prefix: application });
     const included = [...defined.values()].flatMap(({ include }) => include);

@@ -3,8 +3,8 @@ import type { Command } from "commander";
 import { printErr, oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { findQuestion, overrideWord } from "../../contract/consent.ts";
 import { folderRule } from "../../contract/environment-definition.ts";
-import { overrideWord } from "../../features/environments/shared/effect.ts";
 import { folderNamed } from "../../features/environments/shared/variables.ts";
 import { nameKind } from "../../features/retirement/shared/removals.ts";
 import {
@@ -16,7 +16,6 @@ import {
   listRemoved,
   listUndoCommands,
   planRetirement,
-  requireNoDependents,
   retire,
   RetirementError,
   type Outcome,
@@ -24,9 +23,9 @@ import {
   type Retirement,
   type Send,
 } from "../../features/retirement/shared/retire.ts";
-import { confirmOverride, hasOverrideFlag } from "../changes/writer.ts";
 import { CommandFailure, firstRemedies, isCallError, UsageError } from "../core/errors.ts";
-import { confirm, mayPrompt, type PlanOptions } from "../core/input.ts";
+import { consentOfFlags, passHazards } from "../core/hazards.ts";
+import { confirm, type PlanOptions } from "../core/input.ts";
 import { isoDate, isStructured, type Output } from "../core/output.ts";
 import { aligned } from "./show.ts";
 
@@ -36,7 +35,7 @@ const alreadyRetired =
 export async function retireFolder(
   client: HoldfastClient,
   typed: string,
-  options: PlanOptions,
+  options: PlanOptions & { readonly purge?: true },
   self: Command,
 ): Promise<Output> {
   const folder = folderNamed(typed);
@@ -47,14 +46,15 @@ export async function retireFolder(
   const send: Send = async (operation, request) =>
     await methods[operation.charAt(0).toLowerCase() + operation.slice(1)]?.(request);
   try {
-    const plan = await planRetirement(send, folder).catch(async (error: unknown) => {
-      if (!isCallError(error) || !error.denial) throw error;
-      if (error.denial.needs === "own") firstRemedies.set(error, alreadyRetired);
-      await warnOfShortName(client, typed, self);
-      throw error;
-    });
+    const plan = await planRetirement(send, { folder, purge: options.purge }).catch(
+      async (error: unknown) => {
+        if (!isCallError(error) || !error.denial) throw error;
+        if (error.denial.needs === "own") firstRemedies.set(error, alreadyRetired);
+        await warnOfShortName(client, typed, self);
+        throw error;
+      },
+    );
     if (plan.items.length === 0) await warnOfShortName(client, typed, self);
-    requireNoDependents(plan);
     return await carryOut(send, plan, options, self);
   } catch (error) {
     if (!(error instanceof RetirementError)) throw error;
@@ -83,8 +83,13 @@ async function carryOut(
   const { folder, items, gaps } = plan;
   const lines = formatPlan(plan);
   const planned = listRemoved(plan);
+  const showPlan = (): void => {
+    if (!isStructured(self)) printErr(`${lines.join("\n")}\n`);
+  };
   if (options.dryRun || planned.length === 0) {
     const left = items.filter((each) => !planned.includes(each));
+    if (findQuestion(plan.hazards, consentOfFlags(self))) showPlan();
+    await passHazards(plan.hazards, self);
     const text = items.length + gaps.length === 0 ? [`Nothing belongs to ${folder}.`] : lines;
     return {
       json: { ...toJson(plan, [], { left, gaps }), DryRun: options.dryRun === true },
@@ -92,51 +97,32 @@ async function carryOut(
       isFailure: isIncomplete(plan),
     };
   }
-  if (!isStructured(self)) printErr(`${lines.join("\n")}\n`);
-  const overrideProtection = await askForConsent(plan, options, self);
+  showPlan();
+  // A person who has typed a protected environment's name need not type the folder's too.
+  const hasTyped = findQuestion(plan.hazards, consentOfFlags(self))?.word !== undefined;
+  await passHazards(plan.hazards, self);
+  if (!hasTyped) await confirm(options, overrideWord(folder));
   const removed: PlannedItem[] = [];
   const onRemoved = (some: readonly PlannedItem[]): void => void removed.push(...some);
-  const outcome = await retire(send, plan, { overrideProtection, onRemoved }).catch(
-    (error: unknown) => {
-      if (removed.length > 0 && !isStructured(self)) {
-        const again = `Only a part was removed. To finish, run ${quotedCommand("retire", folder)} again.`;
-        printErr(`${[again, ...formatUndo(plan, removed)].join("\n")}\n`);
-      }
-      throw error;
-    },
-  );
+  const outcome = await retire(send, plan, { onRemoved }).catch((error: unknown) => {
+    if (removed.length > 0 && !isStructured(self)) {
+      const again = `Only a part was removed. To finish, run ${quotedCommand("retire", folder)} again.`;
+      printErr(`${[again, ...formatUndo(plan, removed)].join("\n")}\n`);
+    }
+    throw error;
+  });
   const isFailure = outcome.left.length + outcome.gaps.length > 0;
   const summary = isFailure
     ? listUnder(
         `${folder} is not retired yet. This remains:`,
         describeLeft(outcome.left, outcome.gaps),
       )
-    : [`Retired ${folder}.`];
+    : [`${plan.purge ? "Purged" : "Retired"} ${folder}.`];
   return {
     json: { ...toJson(plan, removed, outcome), DryRun: false },
     text: [...summary, ...formatUndo(plan, removed)].join("\n"),
     isFailure,
   };
-}
-
-/** Returns whether protection is overridden. The flag --yes never skips that question. */
-async function askForConsent(plan: Retirement, options: PlanOptions, self: Command) {
-  const folders = plan.environments.flatMap((each) =>
-    each.isProtected ? String(each.prefix) : [],
-  );
-  if (folders.length === 0 || hasOverrideFlag(self)) {
-    await confirm(options, overrideWord(plan.folder));
-    return hasOverrideFlag(self);
-  }
-  if (!mayPrompt(self)) {
-    throw new CommandFailure(
-      "environment_protected",
-      `Nothing was changed, because this would end a protected environment: ${folders.join(", ")}`,
-      "If you intend this, add --override-protection.",
-    );
-  }
-  await confirmOverride(overrideWord(folders.length === 1 ? folders[0] : undefined));
-  return true;
 }
 
 function formatPlan(plan: Retirement): readonly string[] {

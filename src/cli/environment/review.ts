@@ -17,6 +17,7 @@ import type {
 } from "../../generated/public-contract.ts";
 import { isoDate, reply, type Output } from "../core/output.ts";
 import { effectLines, effectRows } from "../../features/environments/shared/effect.ts";
+import { findHazards } from "../../features/environments/shared/effect-hazards.ts";
 import { effectJson } from "../changes/effect.ts";
 
 interface Choices {
@@ -38,6 +39,7 @@ export function reviewOf(
   if (own !== undefined) lines.push("", own);
   const rows = effect ? effectRows(effect, { own: [folder], reviewed: changes }) : [];
   if (rows.length > 0) lines.push("", ...effectLines(rows));
+  for (const { message } of findHazards(effect)) lines.push(`Hazard: ${message}`);
   if (shown.some(({ isMasked }) => isMasked)) {
     const command = quotedCommand("proposal show", proposalId, { showValues: true });
     lines.push("", `To see the masked values, run ${command}.`);

@@ -17,13 +17,14 @@ import { SetupRejected } from "../../features/environments/shared/login-account.
 import type { Sources } from "../../features/environments/shared/what-if.ts";
 import { readSources } from "../../features/rotation/shared/surroundings.ts";
 import { planLines } from "../changes/plan.ts";
-import { checkChanges, isBreak, type Checked } from "../changes/check.ts";
+import { breakMessage } from "../../features/environments/shared/effect.ts";
+import { checkChanges, type Checked } from "../changes/check.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
 import { reply, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
-import { listsAround } from "./checked-batch.ts";
+import { listsAround } from "./plain-lists.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { withShares } from "../../features/environments/shared/shares.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
@@ -41,7 +42,7 @@ export async function setUpRotation(
   const { client } = session;
   for (const each of [name, ...(options.sameServer ?? [])]) session.require(each);
   if (options.superuser !== undefined) await requireSuperuser(client, options.superuser);
-  const { plan, effect, warnings = [] } = await planOf(session, name, options, self);
+  const { plan, effect, warnings = [] } = await planOf(session, name, options);
   const rows = plan.steps.map((step) => ({ ...step, detail: step.notes.join("; ") }));
   const planned = [...planLines(rows), ...plan.notes.map(oneLine)];
   const json = {
@@ -118,7 +119,6 @@ async function planOf(
   session: Session,
   name: string,
   choices: RotationChoices,
-  self: Command,
 ): Promise<Checked & { readonly plan: RotationPlan }> {
   let checked: Checked = { effect: undefined };
   const lists = await listsAround(session);
@@ -127,14 +127,12 @@ async function planOf(
     client: session.client,
     lists: lists.filter((list) => list.join() !== own),
     async dryRun(changes, login) {
-      const options = { lists, mustResolve: changes };
-      checked = await checkChanges(session.client, changes, options, self).catch(
-        (error: unknown) => {
-          if (!isBreak(error)) throw error;
-          const advice = `An environment that uses one of these variables must use the login too: run ${quotedCommand("env update", "ENVIRONMENT", { use: login })}.`;
-          throw new SetupRejected(error.message, advice);
-        },
-      );
+      checked = await checkChanges(session.client, changes, { lists });
+      const broken = checked.effect && breakMessage(checked.effect);
+      if (broken !== undefined) {
+        const advice = `An environment that uses one of these variables must use the login too: run ${quotedCommand("env update", "ENVIRONMENT", { use: login })}.`;
+        throw new SetupRejected(broken, advice);
+      }
       return checked.effect?.hiddenEnvironments ?? 0;
     },
   }).catch((error: unknown) => {

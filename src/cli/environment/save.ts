@@ -7,6 +7,7 @@ import { batchLimits } from "../../contract/batch-limits.ts";
 import {
   planVariableChanges,
   type Plan,
+  type PlanChoices,
   type Step,
   type Wanted,
 } from "../../features/environments/shared/changes.ts";
@@ -16,13 +17,7 @@ import {
   type Change,
 } from "../../features/environments/shared/read-definitions.ts";
 import { referencesIn } from "../../features/environments/shared/links.ts";
-import {
-  outsideReferences,
-  refuseDeclaration,
-  withOutsideChecked,
-  withDefinition,
-  type Presence,
-} from "../../features/environments/shared/outside.ts";
+import { refuseDeclaration, withDefinition } from "../../features/environments/shared/outside.ts";
 import {
   isSetting as holdsSetting,
   formatOrigin,
@@ -36,19 +31,21 @@ import { projectOverrides } from "../run/env-files.ts";
 import { takesPersonalOverrides } from "../run/personal-overrides.ts";
 import { attempt } from "../core/attempt.ts";
 import { labelOf } from "../run/project.ts";
-import { checkVariables, forceAdvice, rethrowAsRejected } from "./checked-batch.ts";
+import { listsAround } from "./plain-lists.ts";
 import { offerProposal, propose, sendProposal } from "./propose.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
-import { breakMessage } from "../../features/environments/shared/effect.ts";
+import { checkChanges, type Checked } from "../changes/check.ts";
+import { findUnknownFolder } from "./unknown-folder.ts";
+import type { Hazard } from "../../contract/hazards.ts";
 import { withShares } from "../../features/environments/shared/shares.ts";
 import { unusedSources } from "./side-effects.ts";
 
 export type Wishes = ReadonlyMap<string, Wanted>;
 
-interface Choices extends Pick<EnvironmentOptions, "force" | "propose"> {
+interface Choices extends Pick<EnvironmentOptions, "propose">, Pick<PlanChoices, "rejectsBroken"> {
   readonly kmsKey?: string | undefined;
   /** Whether the caller has just typed this reference in the variable's value. By default, no. */
   readonly isTyped?: (secretId: string, name: string) => boolean;
@@ -58,6 +55,8 @@ export interface SavablePlan extends Plan {
   readonly wanted: Wishes;
   /** Plans it again with a writer's marks, which the caller may be unable to set directly. */
   readonly asProposal: () => Promise<Plan>;
+  /** Lists the variables that would not resolve, as far as the values at hand show that. */
+  readonly findBroken: () => Promise<readonly Step[]>;
 }
 
 export async function planFor(
@@ -66,7 +65,11 @@ export async function planFor(
   choices: Choices,
 ): Promise<SavablePlan> {
   const asProposal = (): Promise<Plan> => planned(session, wanted, { ...choices, propose: true });
-  return { ...(await planned(session, wanted, choices)), wanted, asProposal };
+  const findBroken = async (): Promise<readonly Step[]> => {
+    const { steps } = await planned(session, wanted, { ...choices, rejectsBroken: true });
+    return steps.filter(({ action }) => action === "cannot");
+  };
+  return { ...(await planned(session, wanted, choices)), wanted, asProposal, findBroken };
 }
 
 const detailActions = ["TagResource", "UntagResource", "UpdateSecret"];
@@ -74,7 +77,7 @@ const detailActions = ["TagResource", "UntagResource", "UpdateSecret"];
 async function planned(
   session: Session,
   wanted: Wishes,
-  { force, propose: isProposed, kmsKey: kmsKeyId, isTyped = () => false }: Choices,
+  { rejectsBroken, propose: isProposed, kmsKey: kmsKeyId, isTyped = () => false }: Choices,
 ): Promise<Plan> {
   await session.read(neededFor(session, wanted));
   const resource =
@@ -90,25 +93,16 @@ async function planned(
     marksSettings: isProposed ?? mayTag,
     editsDetails: mayTag && mayUntag && mayDescribe,
     kmsKeyId,
-    force,
+    rejectsBroken,
   });
-  const prefixes = folders.map(({ prefix }) => prefix);
-  const ids = force
-    ? []
-    : [...wanted.values()].flatMap(({ value }) => outsideReferences(value, prefixes));
-  const presences = new Map<string, Presence>();
-  for (const id of new Set(ids)) presences.set(id, (await lookUp(session, id)).presence);
-  const steps = plan.steps.map((step) =>
-    withOutsideChecked(step, wanted.get(step.name)?.value, presences),
-  );
   const home = folders.at(-1);
-  if (home?.definition === undefined) return { ...plan, steps };
+  if (home?.definition === undefined) return plan;
   const typed = new Map<string, readonly string[]>();
   for (const [name, { value }] of wanted) {
     const own = idsIn(value).filter((id) => isTyped(id, name));
     typed.set(name, await outsideNames(session, own));
   }
-  return withDefinition({ ...plan, steps }, home, implicit, typed);
+  return withDefinition(plan, home, implicit, typed);
 }
 
 async function implicitDefinitionOf(session: Session, wanted: Wishes): Promise<Change | undefined> {
@@ -140,23 +134,17 @@ async function outsideNames(session: Session, ids: readonly string[]): Promise<s
     !session.folders.some(({ prefix }) => name.startsWith(prefix));
   const names = new Set<string>();
   for (const id of new Set(ids.map((each) => absoluteId(each, session.home)))) {
-    if (isOutside(id)) names.add((await lookUp(session, id)).name);
+    if (isOutside(id)) names.add(await lookUpName(session, id));
   }
   return [...names].filter(isOutside);
 }
 
-async function lookUp(
-  { client }: Session,
-  secretId: string,
-): Promise<{ readonly name: string; readonly presence: Presence }> {
-  try {
-    const { name = secretId, deletedDate } = await client.describeSecret({ secretId });
-    return { name, presence: deletedDate === undefined ? "found" : "missing" };
-  } catch (error) {
+/** Returns the name of the secret that an ID means, or else the name that the ID seems to have. */
+async function lookUpName({ client }: Session, secretId: string): Promise<string> {
+  const described = await client.describeSecret({ secretId }).catch((error: unknown) => {
     if (!isCallError(error)) throw error;
-    const presence = error.code === "secret_not_found" ? "missing" : "hidden";
-    return { name: secretNameIn(secretId), presence };
-  }
+  });
+  return described?.name ?? secretNameIn(secretId);
 }
 
 /** Leaves out the variables that cannot be changed, and then those that needed them. */
@@ -167,7 +155,7 @@ export async function planOfPossible(
 ): Promise<{ readonly plan: SavablePlan; readonly skipped: readonly Step[] }> {
   const [left, skipped] = [new Map(wanted), [] as Step[]];
   for (;;) {
-    const plan = await planFor(session, left, choices);
+    const plan = await planFor(session, left, { ...choices, rejectsBroken: true });
     const dropped = plan.steps.filter((step) => step.action === "cannot" && left.delete(step.name));
     if (dropped.length === 0) return { plan, skipped };
     skipped.push(...dropped);
@@ -177,6 +165,8 @@ export async function planOfPossible(
 export interface SaveOptions extends EnvironmentOptions {
   /** Steps of `cannot` that the plan leaves out. */
   readonly skipped?: readonly Step[];
+  /** The command has found these itself. */
+  readonly hazards?: readonly Hazard[];
 }
 
 /** Throws if a step is `cannot`, and before the prompt if the server would reject the batch. */
@@ -186,23 +176,7 @@ export async function save(
   options: SaveOptions,
   self: Command,
 ): Promise<Output> {
-  const isBroken = plan.steps.some(({ obstacle }) => obstacle === "reference");
-  if (isBroken && !options.propose) {
-    // The rejection advises --force, so a dry run first names every environment that would break.
-    const forced = await checkVariables(session, plan, { force: true }, self).catch(
-      (error: unknown) => {
-        if (!isCallError(error)) throw error;
-      },
-    );
-    printEachWarning(
-      [forced?.effect && breakMessage(forced.effect), ...(forced?.warnings ?? [])],
-      self,
-    );
-  }
-  requirePossible(session, plan.steps, options);
-  if (session.isBareFolder && session.folders.at(-1)?.secrets.length === 0) {
-    await (await import("../guesses/names.ts")).warnIfMistyped(session.client, session.home, self);
-  }
+  requirePossible(session, plan.steps);
   try {
     return await submit(session, plan, options, self);
   } catch (error) {
@@ -215,7 +189,7 @@ export async function save(
     const offer = await offerProposal(error, session, plan.changes, self);
     return submit(
       session,
-      { ...(await plan.asProposal()), wanted: plan.wanted },
+      { ...plan, ...(await plan.asProposal()) },
       { ...options, ...offer },
       self,
     );
@@ -224,7 +198,7 @@ export async function save(
 
 async function submit(
   session: Session,
-  plan: Omit<SavablePlan, "asProposal">,
+  plan: SavablePlan,
   options: SaveOptions,
   self: Command,
 ): Promise<Output> {
@@ -262,7 +236,7 @@ async function submit(
     return propose(session, { changes, effect, lines: linesFor(effect), json }, options, self);
   }
   const { client } = session;
-  const checked = await checkVariables(session, plan, options, self);
+  const checked = await check(session, plan);
   const { effect } = checked;
   requireDeclarable(session, plan, effect);
   const summary = (verb: string): string => summaryOf(verb, session, made.length, steps.length);
@@ -270,6 +244,7 @@ async function submit(
     client,
     {
       ...checked,
+      hazards: [...(await findUnknownFolder(session, self)), ...(options.hazards ?? [])],
       changed: session.home,
       lines: linesFor(effect),
       summary: summary("Would change"),
@@ -278,7 +253,7 @@ async function submit(
     self,
   );
   if (!dryRun) {
-    await withShares(client, shares, () => writer.apply(changes)).catch(rethrowAsRejected);
+    await withShares(client, shares, () => writer.apply(changes));
     printEachWarning(await unusedSources(session, plan), self);
   }
   warnOfOverrides(session, made, self);
@@ -286,6 +261,25 @@ async function submit(
     json: { ...json, ...effectJson(effect) },
     text: [...lines, summary(dryRun ? "Would change" : "Changed")].join("\n"),
   };
+}
+
+/**
+ * The server checks each batch without the others, and would take a reference to a variable of
+ * another batch for a break. For the environment's own variables, the planner then decides.
+ */
+async function check(session: Session, plan: SavablePlan): Promise<Checked> {
+  const { client, environment, folders, home } = session;
+  const { changes, definition = session.definition } = plan;
+  const lists = await listsAround({ definition, folders, home });
+  const checked = await checkChanges(client, changes, { lists, allow: environment.project?.allow });
+  if (checked.effect === undefined || splitIntoBatches(changes).length === 1) return checked;
+  const problems = (await plan.findBroken()).map(({ name, notes }) => `${name}: ${notes.join()}`);
+  const environments = checked.effect.environments.map((each) =>
+    each.folders.at(-1) === home
+      ? { ...each, problems, runProblems: [], omittedProblems: 0 }
+      : each,
+  );
+  return { ...checked, effect: { ...checked.effect, environments } };
 }
 
 function defines(session: Session, plan: Plan): boolean {
@@ -346,11 +340,7 @@ function summaryOf(verb: string, { environment }: Session, made: number, all: nu
 const maxListedProblems = 50;
 
 /** Throws `CommandFailure`. */
-export function requirePossible(
-  session: Session,
-  steps: readonly Step[],
-  choices: Choices = {},
-): void {
+export function requirePossible(session: Session, steps: readonly Step[]): void {
   const [first, ...others] = steps.filter(({ action }) => action === "cannot");
   if (first === undefined) return;
   for (const { name, notes } of others.splice(0, maxListedProblems)) {
@@ -359,15 +349,11 @@ export function requirePossible(
   if (others.length > 0) printErr(`${others.length} more cannot be changed.\n`);
   const message = `Nothing was changed. ${first.name}: ${first.notes.join("; ")}`;
   const code = first.obstacle === "missing" ? "variable_not_found" : "variable_rejected";
-  throw new CommandFailure(code, message, remedyFor(session, first, choices));
+  throw new CommandFailure(code, message, remedyFor(session, first));
 }
 
-function remedyFor(session: Session, { name, obstacle, source }: Step, choices: Choices): string {
+function remedyFor(session: Session, { name, obstacle, source }: Step): string {
   if (obstacle === "missing") return session.adviceFor(name);
-  if (obstacle === "reference") {
-    const force = choices.propose ? "" : ` ${forceAdvice}`;
-    return `Set what it refers to, or change it in the same command.${force}`;
-  }
   if (source === undefined) return "Correct it, or leave it out.";
   if (obstacle === "shared") {
     return `To remove it for every environment, run ${quotedCommand("unset", name, { environment: source.prefix })}.`;

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
-import { isOfPullRequests } from "../../features/grants/shared/pull-request-subject.ts";
+import { findTrustHazards } from "../../features/environments/shared/trust-hazards.ts";
 import {
   describeLastUse,
   describeOverlap,
@@ -23,7 +23,7 @@ import { warnOfEmpty } from "../guesses/names.ts";
 import { environmentOf } from "../run/project.ts";
 import { writeStep } from "./pipeline-step.ts";
 import { assert } from "../../base/assert.ts";
-import { agrees, mayPrompt } from "../core/input.ts";
+import { passHazards } from "../core/hazards.ts";
 
 interface Options {
   readonly environment?: string;
@@ -42,7 +42,7 @@ export async function create(name: string, options: Options, self: Command): Pro
   const { provider, subject } = options;
   const prefix = await findFolder(options);
   using client = await connect(clientOptionsOf(self));
-  if (subject !== undefined) await confirmPullRequests(subject, prefix, self);
+  await passHazards(await findTrustHazards(client, { prefix, subject }), self);
   // The credential is shown only once, so nothing that can fail comes between it and its output.
   const step = await writeStep(client, { prefix, kind, provider, subject }, self);
   await warnIfEmpty(client, prefix, self);
@@ -81,14 +81,6 @@ function chooseKind({ aws, provider, subject }: Options): "token" | "access-key"
   return "trust";
 }
 
-/** GitHub gives this one subject to the jobs of all pull requests, whatever their code. */
-async function confirmPullRequests(subject: string, prefix: string, self: Command): Promise<void> {
-  if (!isOfPullRequests(subject)) return;
-  const risk = `Every pull request of that repository has this subject, so anyone who can push a branch there gets access to ${prefix} without a review.`;
-  if (!mayPrompt(self)) printWarning(risk, self);
-  else if (!(await agrees(`${risk} Trust it?`))) throw new UsageError("No token was created");
-}
-
 function describeCreated(created: ReplyFrom<"CreateServiceToken">): readonly string[] {
   assert(created.serviceToken !== undefined, "the response describes the new token");
   const { name, level, prefix, credentials, provider, subject, trust } = created.serviceToken;
@@ -108,7 +100,7 @@ export async function renew(name: string, options: Options, self: Command): Prom
   for (const warning of renewed.warnings) printWarning(warning, self);
   const { overlap = daySeconds } = options;
   const { current, earlier } = splitCredentials(renewed.serviceToken?.credentials ?? []);
-  const sooner = toLeakRenewal(prefix, name);
+  const sooner = commandLine("token renew", name, { environment: prefix, overlap: "15m" });
   const summary = [
     `Renewed the service token ${name} of ${prefix} until ${formatEnd(current)}.`,
     ...describeOverlap(renewed, overlap, isoDate),
@@ -125,32 +117,11 @@ export async function renew(name: string, options: Options, self: Command): Prom
 export async function revoke(name: string, options: Options, self: Command): Promise<Output> {
   const prefix = await findFolder(options);
   using client = await connect(clientOptionsOf(self));
-  if (mayPrompt(self)) await confirmDowntime(client, prefix, name);
   await client.revokeServiceToken({ prefix, name });
   return {
     json: { Prefix: prefix, Name: name },
     text: `Revoked the service token ${name} of ${prefix}.`,
   };
-}
-
-/** After a leak, people reach for `revoke` first, which stops the program too. */
-async function confirmDowntime(
-  client: HoldfastClient,
-  prefix: string,
-  name: string,
-): Promise<void> {
-  const page = (nextToken?: string) => client.listServiceTokens({ prefix, nextToken });
-  const { serviceTokens = [] } = (await unlessDenied(allPages("serviceTokens", page))) ?? {};
-  const token = serviceTokens.find((each) => each.prefix === prefix && each.name === name);
-  const used = token?.credentials.find((each) => each.active && each.lastUsedDate !== undefined);
-  if (used === undefined) return;
-  const risk = `The service token ${name} ${describeLastUse(used)}, and whatever uses it will fail. To replace a leaked credential without downtime, run this instead: ${toLeakRenewal(prefix, name)}`;
-  printErr(`${oneLine(risk)}\n`);
-  if (!(await agrees("Revoke it?"))) throw new UsageError("The token was not revoked");
-}
-
-function toLeakRenewal(environment: string, name: string): string {
-  return commandLine("token renew", name, { environment, overlap: "15m" });
 }
 
 export async function list(options: Options, self: Command): Promise<Output> {

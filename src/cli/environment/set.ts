@@ -4,8 +4,7 @@ import { existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import { isVariableName, type Wanted } from "../../features/environments/shared/changes.ts";
-import { isGuardedInEnvironment } from "../../features/environments/shared/guarded-names.ts";
-import { Writer } from "../changes/writer.ts";
+import { checkChanges } from "../changes/check.ts";
 import { UsageError } from "../core/errors.ts";
 import { promptForValues, splitAssignment } from "../core/typed-values.ts";
 import { printWarning, type Output } from "../core/output.ts";
@@ -15,6 +14,9 @@ import { isConflict, planFor, requirePossible, save, type SavablePlan } from "./
 import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { sharedFolderOf } from "../../base/share-holders.ts";
+import { hazard, type Hazard } from "../../contract/hazards.ts";
+import { passHazards } from "../core/hazards.ts";
 import { mayPrompt, agrees } from "../core/input.ts";
 
 interface SetOptions extends EnvironmentOptions {
@@ -27,6 +29,7 @@ interface SetOptions extends EnvironmentOptions {
   readonly existing?: "skip" | "overwrite";
   /** The values of these variables came through a pipe, so someone else may have written them. */
   readonly piped?: readonly string[];
+  readonly generated?: readonly string[];
 }
 
 /** Every round has a winner, so this many concurrent writers all succeed. */
@@ -40,13 +43,8 @@ export async function set(
   const given = assignments.map(splitAssignment);
   const bare = given.filter(([, value]) => value === undefined).map(([name]) => name);
   requireWellFormed(given, bare, options);
-  for (const [name, value] of given) {
-    if (value?.startsWith("@") !== true || !existsSync(value.slice(1))) continue;
-    const again = quotedCommand("set", name, { environment: options.environment });
-    const advice = `For the file's content, run ${again} with the file on standard input.`;
-    printWarning(`The value of ${name} begins with @, and is stored as that text. ${advice}`, self);
-  }
   using session = await openEnvironment(await environmentOf(options.environment), "write", self);
+  await passHazards([...findMistakes(session, given, options)], self);
   const prompted =
     options.generate || options.keepValue
       ? []
@@ -58,7 +56,7 @@ export async function set(
   if (prompted.length > 0) await rehearse(session, values, options, self);
   const typed = await promptForValues(prompted, adviseOnEmptyValue(options));
   for (const [at, name] of prompted.entries()) {
-    values.set(name, withoutFinalNewline(typed[at] ?? ""));
+    values.set(name, typed[at] ?? "");
   }
   if (mayPrompt(self)) await offerReferences(session, values);
   return await change(
@@ -71,6 +69,25 @@ export async function set(
     },
     self,
   );
+}
+
+function* findMistakes(
+  session: Session,
+  given: readonly (readonly [string, string | undefined])[],
+  { environment, generate, existing }: SetOptions,
+): Generator<Hazard> {
+  const { home, folders } = session;
+  const place = { environment: home, isProtected: folders.at(-1)?.isProtected };
+  // It is usual for a preview to have keys of its own.
+  const mayReplace = generate && !existing && sharedFolderOf(home) === home;
+  for (const [name, value] of given) {
+    if (value?.startsWith("@") && existsSync(value.slice(1))) {
+      const command = quotedCommand("set", name, { environment });
+      yield hazard("file_name_stored", { ...place, name, command });
+    } else if (value === undefined && mayReplace && session.inherits(name)) {
+      yield hazard("inherited_value_replaced", { ...place, name });
+    }
+  }
 }
 
 /** Offers to store each `${NAME}` that names another variable as a reference to it. */
@@ -94,18 +111,21 @@ async function offerReferences({ variables }: Session, values: Map<string, strin
   }
 }
 
-function isSkipped(name: string, { variables }: Session, { existing }: SetOptions): boolean {
-  return existing === "skip" && variables.has(name);
+/**
+ * By default, `--generate` keeps a value that exists. A set-up script that runs twice would
+ * otherwise replace an encryption key, whose data could then no longer be decrypted.
+ */
+function isSkipped(name: string, session: Session, options: SetOptions): boolean {
+  const current = session.variables.get(name);
+  // An imported .env.example leaves an empty variable, which has no value to keep.
+  const hasOwnValue = !session.inherits(name) && current?.value !== "";
+  const isKept = options.generated?.includes(name) === true && hasOwnValue;
+  return current !== undefined && (options.existing ? options.existing === "skip" : isKept);
 }
 
 function adviseOnEmptyValue({ note, expires }: SetOptions): string | undefined {
   if ((note ?? expires) === undefined) return undefined;
   return "to change only its note or expiry date, add --keep-value";
-}
-
-/** OpenSSH rejects a key that lacks its final newline, so such a key keeps it. */
-function withoutFinalNewline(text: string): string {
-  return text.endsWith("-----END OPENSSH PRIVATE KEY-----\n") ? text : text.replace(/\r?\n$/, "");
 }
 
 /** What is typed at the prompt must not be lost to an error that was known before. */
@@ -116,12 +136,12 @@ async function rehearse(
   self: Command,
 ): Promise<unknown> {
   const { steps, changes } = await planOf(session, values, options);
-  requirePossible(session, steps, options);
+  requirePossible(session, steps);
   if (options.propose) return sendProposal(session, changes, { dryRun: true });
   // The offer follows the value, which could otherwise be pasted as the reason.
-  return new Writer(session.client, self)
-    .dryRun(changes)
-    .catch((error: unknown) => requireOffer(error, session, changes, self));
+  return checkChanges(session.client, changes).catch((error: unknown) =>
+    requireOffer(error, session, changes, self),
+  );
 }
 
 /** No message quotes an argument, which may be a value. */
@@ -181,49 +201,23 @@ function planOf(session: Session, values: Values, options: SetOptions): Promise<
 async function change(
   first: Session,
   values: Values,
-  options: SetOptions & { readonly generated?: readonly string[] },
+  options: SetOptions,
   self: Command,
 ): Promise<Output> {
   for (let attempt = 1; ; attempt += 1) {
     const session = attempt === 1 ? first : await first.reopened();
+    await session.read(options.generated?.filter((name) => !session.inherits(name)) ?? []);
     const plan = await planOf(session, values, options);
-    // A new guarded variable stops `run` for everyone, so that alone needs a confirmation.
-    const isRisky = plan.steps.some(
-      ({ name, action }) => isGuardedInEnvironment(name) && /^(?:create|restore)$/.test(action),
-    );
-    const replaced = findReplaced(session, options.generated ?? [], options);
-    const asks = isRisky || (replaced.length > 0 && mayPrompt(self));
-    warnOfExisting(
-      replaced,
-      [...values.keys()].filter((name) => !plan.wanted.has(name)),
-      self,
-    );
+    const kept = [...values.keys()].filter((name) => !plan.wanted.has(name)).join(", ");
+    if (kept !== "") {
+      const advice = options.existing ? "" : " To replace them, add --existing overwrite.";
+      printWarning(`These exist, and stay as they are: ${kept}.${advice}`, self);
+    }
     try {
-      return await save(session, plan, asks ? options : { ...options, yes: true }, self);
+      return await save(session, plan, { ...options, yes: true }, self);
     } catch (error) {
       if (!isConflict(error) || attempt === maxAttempts) throw error;
     }
     await pause(Math.random() * 20 * attempt);
   }
-}
-
-/**
- * Returns the existing variables that `--generate` would replace. A set-up script that runs twice
- * could replace an encryption key in this way, and its data could then no longer be decrypted.
- */
-function findReplaced(
-  { variables }: Session,
-  generated: readonly string[],
-  { existing }: SetOptions,
-): readonly string[] {
-  return existing === undefined ? generated.filter((name) => variables.has(name)) : [];
-}
-
-function warnOfExisting(replaced: readonly string[], kept: readonly string[], self: Command): void {
-  if (kept.length > 0) printWarning(`These exist, and stay as they are: ${kept.join(", ")}.`, self);
-  if (replaced.length === 0) return;
-  printWarning(
-    `This replaces the present value of ${replaced.join(", ")}. To keep a value that exists, add --existing skip.`,
-    self,
-  );
 }

@@ -31,15 +31,15 @@ import {
   emptyDefinition,
 } from "../../features/environments/shared/read-definitions.ts";
 import { namesIn } from "../core/list-definitions.ts";
-import { describeAffectedShares, withShares } from "../../features/environments/shared/shares.ts";
+import { withShares } from "../../features/environments/shared/shares.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
+import { hazard } from "../../contract/hazards.ts";
+import { passHazards } from "../core/hazards.ts";
 import { copyLike, type CopyOutput } from "./copy.ts";
-import { protectProduction } from "./protection.ts";
 
 export interface SetupOptions extends PlanOptions {
   readonly force?: true;
-  readonly protect?: boolean;
   readonly like?: string;
 }
 
@@ -63,18 +63,11 @@ export async function setup(
   const setUpProject = await chooseProjectSetup(task);
   const copied = await copyOriginal(task);
   const output = await setUpProject(withDefinitions(task, copied?.definitions));
-  // A copy has the protection of its original, so nothing more is offered.
-  const offer = copied ? { ...task, protect: options.protect ?? false } : task;
-  const protection = await protectProduction(offer, output.definedNames);
   if (!options.dryRun) await ignoreOverrides(self);
   return {
-    json: {
-      ...output.json,
-      ...copied?.json,
-      ...(options.protect && { Protected: protection.folders }),
-    },
-    text: [...(copied ? [copied.text] : []), output.text, ...protection.lines].join("\n"),
-    isFailure: output.isFailure === true || protection.isFailure || copied?.isFailure === true,
+    json: { ...output.json, ...copied?.json },
+    text: [...(copied ? [copied.text] : []), output.text].join("\n"),
+    isFailure: output.isFailure === true || copied?.isFailure === true,
   };
 }
 
@@ -102,25 +95,25 @@ function withDefinitions(task: Setup, added: CopyOutput["definitions"] | undefin
   return { ...task, defined: new Map([...defined, ...added]), found: namesIn(prefix, folders) };
 }
 
-interface SetupOutput extends Output {
-  /** These environments have a definition, or would get one without --dry-run. */
-  readonly definedNames: readonly string[];
-}
-
 async function chooseProjectSetup({
   prefix,
   force,
-}: Setup): Promise<(task: Setup) => Promise<SetupOutput>> {
-  if (force || !lstatSync(projectFileName, { throwIfNoEntry: false })) return fresh;
+  self,
+}: Setup): Promise<(task: Setup) => Promise<Output>> {
+  if (!lstatSync(projectFileName, { throwIfNoEntry: false })) return fresh;
   const { project } = (await findProject().catch(() => undefined)) ?? {};
   if (project?.application === prefix) {
     return (task) => completed(task, project);
   }
-  if (project !== undefined && foldersOf(project).some((each) => each.startsWith(prefix))) {
+  if (
+    !force &&
+    project !== undefined &&
+    foldersOf(project).some((each) => each.startsWith(prefix))
+  ) {
     return (task) => converted(task, project);
   }
-  const message = `Cannot write "${resolve(projectFileName)}": it exists`;
-  throw new CommandFailure("file_exists", message, "Edit it, or use --force.");
+  await passHazards([hazard("file_exists", { file: resolve(projectFileName) })], self);
+  return fresh;
 }
 
 function foldersOf({ listed }: Project): readonly string[] {
@@ -185,10 +178,9 @@ async function defineMissing(task: Setup): Promise<Defined> {
   const { changes, effect } = batch;
   const folders = [...wanted.keys()].join(", ");
   const summary = `Would define ${folders}.`;
-  const warnings = [...(batch.warnings ?? []), ...describeAffectedShares(effect)];
   const { shares, lines, writer } = await consentTo(
     client,
-    { ...batch, warnings, changed: changes, summary, isCreation: true },
+    { ...batch, changed: changes, summary, isCreation: true },
     task.self,
   );
   if (!dryRun) await withShares(client, shares, () => writer.apply(changes));
@@ -203,7 +195,7 @@ async function defineMissing(task: Setup): Promise<Defined> {
   };
 }
 
-async function fresh(task: Setup): Promise<SetupOutput> {
+async function fresh(task: Setup): Promise<Output> {
   const { prefix, found, server, dryRun } = task;
   const defined = await defineMissing(task);
   const { names } = defined;
@@ -231,7 +223,7 @@ function soleOf(names: readonly string[]): string | undefined {
 }
 
 /** The file stays as it is, but this region may lack definitions. */
-async function completed(task: Setup, project: Project): Promise<SetupOutput> {
+async function completed(task: Setup, project: Project): Promise<Output> {
   const { names, notes, effect } = await defineMissing(task);
   const lines = [alreadySetUp(names), ...notes];
   if (project.server === undefined && task.server !== undefined) {
@@ -244,7 +236,7 @@ function alreadySetUp(names: readonly string[]): string {
   return `${projectFileName} is already set up, with ${names.join(", ") || "no environment"}.`;
 }
 
-async function converted(task: Setup, project: Project): Promise<SetupOutput> {
+async function converted(task: Setup, project: Project): Promise<Output> {
   const { client, prefix, server, yes, dryRun } = task;
   const names = [...project.listed.keys()];
   // A script that repeats the command must neither wait at a prompt nor read any value.
@@ -277,7 +269,7 @@ async function converted(task: Setup, project: Project): Promise<SetupOutput> {
   return result(next, names, [done], changed);
 }
 
-function kept({ prefix, found }: Setup, project: Project, note: string): SetupOutput {
+function kept({ prefix, found }: Setup, project: Project, note: string): Output {
   const names = [...project.listed.keys()];
   const lacking = found
     .map((name) => `${prefix}${name}/`)
@@ -304,11 +296,10 @@ function result(
   names: readonly string[],
   lines: readonly string[],
   more?: object,
-): SetupOutput {
+): Output {
   const json = { File: resolve(projectFileName), Default: project.default, Environments: names };
   return {
     json: { ...json, Version: project.application === undefined ? 2 : 3, ...more },
     text: lines.join("\n"),
-    definedNames: project.application === undefined ? [] : names,
   };
 }

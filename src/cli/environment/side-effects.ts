@@ -2,6 +2,8 @@
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Plan } from "../../features/environments/shared/changes.ts";
 import { definitionName, definitionText } from "../../contract/environment-definition.ts";
+import { findHazards } from "../../features/environments/shared/effect-hazards.ts";
+import { checkChanges } from "../changes/check.ts";
 import { isCallError } from "../core/errors.ts";
 import type { Session } from "./session.ts";
 
@@ -24,7 +26,8 @@ export async function unusedSources(session: Session, plan: Plan): Promise<reado
     const versions = [{ secretString: definitionText({ ...definition, uses }) }];
     const changes = [{ name: definitionName(home), action: "update", versions }];
     try {
-      await client.changeSecrets({ changes, dryRun: true, checkEnvironments: true });
+      const { effect } = await checkChanges(client, changes);
+      if (effect === undefined || findHazards(effect).length > 0) continue;
       const remedy = quotedCommand("env update", home, { removeUse: used });
       notes.push(
         `No variable refers to ${used} any more, but the environment still lists it, so "access grant --with-sources" may still give access to it. To remove it, run ${remedy}.`,

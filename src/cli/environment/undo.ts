@@ -19,7 +19,6 @@ import type { Session } from "./session.ts";
 
 export interface UndoOptions extends ApplyPlanOptions {
   readonly environment?: string | undefined;
-  readonly force?: true;
 }
 
 export async function undo(changeId: string, options: UndoOptions, self: Command): Promise<Output> {
@@ -52,20 +51,13 @@ export async function undo(changeId: string, options: UndoOptions, self: Command
   if (names === undefined) throw nothingToUndo(home, others);
   await requireWritable(session, [...names]);
   const { region } = await client.status();
-  const plan = await planUndo(await openFolder(client, home), change, { names, region });
-  if (plan.changedAgain.length > 0 && options.force !== true) {
-    throw new CommandFailure(
-      "version_conflict",
-      `Nothing was changed: ${plan.changedAgain.join(", ")} changed again after ${changeId}`,
-      `Run ${history} to see how. To undo the later changes of these secrets too, add --force.`,
-    );
-  }
+  const items = await planUndo(await openFolder(client, home), change, { names, region });
   if (others !== "") {
     printWarning(`This undoes only the part in ${home}. For the rest, run ${others}.`, self);
   }
   const isPartial = session.partial.has(home);
   if (isPartial) printWarning(`You may not see all secrets of ${home}, so a part may stay.`, self);
-  const output = await applyPlan(client, plan.items, options, self);
+  const output = await applyPlan(client, items, options, self);
   return {
     ...output,
     json: { ChangeId: changeId, ...output.json },
@@ -87,7 +79,8 @@ async function requireWritable({ client, home }: Session, names: readonly string
 
 function nothingToUndo(home: string, others: string): CommandFailure {
   if (others === "") {
-    const message = "Nothing was changed: an undo brings back only values and definitions";
+    const message =
+      "Nothing was changed: an undo brings back only values and definitions, and no rotated password";
     const hint =
       "Set a tag, a note, an expiry date, a rotation or protection again by its own command.";
     return new CommandFailure("change_not_undoable", message, hint);

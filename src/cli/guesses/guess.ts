@@ -3,7 +3,15 @@
 import type { Command } from "commander";
 import { closestWord } from "../../base/closest-word.ts";
 import { CliCommand, listedCommands, subcommand } from "../core/command.ts";
-import { argumentFlags, fillers, flagSynonyms, notes, phrases, synonyms } from "./vocabulary.ts";
+import {
+  argumentFlags,
+  defaultsOf,
+  fillers,
+  flagSynonyms,
+  notes,
+  phrases,
+  synonyms,
+} from "./vocabulary.ts";
 import { moveAdvice } from "./move-advice.ts";
 
 export interface Mistake {
@@ -171,6 +179,8 @@ function flagAdvice(program: Command, at: Command, flag: string): string | undef
     at.registeredArguments.some((each) => each.name() === flag) ||
     (at.registeredArguments.length > 0 && argumentFlags.split(" ").includes(flag));
   if (flags.includes(`--${flag}`) && flag !== "version") return `Use --${flag}.`;
+  const always = defaultsOf.get(`${pathOf(at).join(" ")} --${flag}`);
+  if (always !== undefined) return `Leave it out: ${always}.`;
   if (known !== undefined) return `Use ${known[0]}.`;
   if (flag === "version") return bestFits(program, ["version", "list"]).map(offer).join(" ");
   if (at.name() === "run" && flag === "command") {

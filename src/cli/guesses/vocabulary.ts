@@ -220,7 +220,8 @@ export const flagSynonyms: readonly (readonly [ours: string, theirs: string])[] 
   ["--every", "days interval period rotation-rules"],
   ["--function", "rotation-lambda-arn lambda"],
   ["--window", "recovery-window-in-days days pending-window-in-days"],
-  ["--force", "force-delete-without-recovery permanent purge hard f"],
+  ["--permanently", "force-delete-without-recovery permanent purge hard"],
+  ["--force", "f"],
   ["--yes", "force f confirm no-interactive auto-approve"],
   ["--dry-run", "preview plan check n"],
   ["--tag", "tags label"],
@@ -245,3 +246,18 @@ export const flagSynonyms: readonly (readonly [ours: string, theirs: string])[] 
 /** Flags of other tools for what is an argument here. */
 export const argumentFlags =
   "secret-id secret name id title key-id user-name role-name path in-file i";
+
+const clearChecklist = "the command exits with 0 only once its checklist is clear";
+
+/** Flags that would ask for what a command does anyway. */
+export const defaultsOf = new Map([
+  [
+    "setup --protect",
+    `a new production is protected. For an older one, use "env update --protect"`,
+  ],
+  ["restore --skip-rotated", "a rotated login always keeps its password"],
+  ["access offboard --strict", clearChecklist],
+  ["access offboard --fail-if-any", clearChecklist],
+  ["cluster exposed --strict", clearChecklist],
+  ["cluster exposed --fail-if-any", clearChecklist],
+]);

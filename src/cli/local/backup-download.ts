@@ -10,7 +10,7 @@ import {
   realpathSync,
   statSync,
 } from "node:fs";
-import { open, rename, rm, type FileHandle } from "node:fs/promises";
+import { open, rename, rm } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { printValue } from "../../base/terminal.ts";
 import type { BackupSummary, CreateBackupResponse } from "../../generated/public-contract.ts";
@@ -28,14 +28,14 @@ class DownloadError extends CommandError {
 
 interface Destination {
   readonly file: string;
-  /** What to do if the file already exists. */
-  readonly existing: "kept" | "replaced";
+  /** Rejects unless a file that exists may be replaced. */
+  readonly mayReplace: (file: string) => Promise<unknown>;
 }
 
 /** Throws `UsageError`, `DownloadError`. */
 export async function saveBackup(
   pieces: AsyncIterable<CreateBackupResponse>,
-  { file, existing }: Destination,
+  { file, mayReplace }: Destination,
 ): Promise<BackupSummary> {
   const refuse = (reason: string): UsageError =>
     new UsageError(`Cannot write a backup to "${file}": ${reason}`);
@@ -49,7 +49,7 @@ export async function saveBackup(
     }
     const stats = statSync(file, { throwIfNoEntry: false });
     if (stats === undefined || stats.isFile()) {
-      return await saveFile(pieces, { file: followLinks(file), existing });
+      return await saveFile(pieces, { file: followLinks(file), mayReplace });
     }
     if (!stats.isFIFO() && !stats.isCharacterDevice()) throw refuse("it is not a file or a pipe");
     await using handle = await open(file, constants.O_WRONLY);
@@ -94,11 +94,14 @@ function followLinks(file: string): string {
 
 async function saveFile(
   pieces: AsyncIterable<CreateBackupResponse>,
-  { file, existing }: Destination,
+  { file, mayReplace }: Destination,
 ): Promise<BackupSummary> {
-  if (existing === "kept") refuseExisting(file);
+  const existed = existsSync(file);
+  if (existed) await mayReplace(file);
   const partial = `${file}.partial`;
-  const handle = await openPartial(partial, existing);
+  // Another download may be in progress, or one was interrupted.
+  if (existsSync(partial)) await mayReplace(partial).then(() => rm(partial, { force: true }));
+  const handle = await open(partial, "wx", 0o600);
   let isDone = false;
   const giveUp = (): void => {
     void rm(partial, { force: true }).finally(() => process.exit(130));
@@ -110,7 +113,7 @@ async function saveFile(
     await handle.sync();
     await handle.close();
     // Another process may have created it in the meantime.
-    if (existing === "kept") refuseExisting(file);
+    if (!existed && existsSync(file)) await mayReplace(file);
     await rename(partial, file);
     await syncFolder(dirname(resolve(file)));
     isDone = true;
@@ -148,29 +151,6 @@ async function writeAll(
     throw new DownloadError("The downloaded backup does not match its checksum");
   }
   return summary;
-}
-
-function refuseExisting(file: string): void {
-  if (!existsSync(file)) return;
-  throw new UsageError(
-    `Cannot write a backup to "${file}": it already exists; use --force to replace it`,
-  );
-}
-
-async function openPartial(
-  partial: string,
-  existing: Destination["existing"],
-): Promise<FileHandle> {
-  if (existing === "replaced") await rm(partial, { force: true });
-  try {
-    return await open(partial, "wx", 0o600);
-  } catch (error) {
-    if (errorCode(error) !== "EEXIST") throw asDownloadError(error, partial);
-    throw new UsageError(
-      `Cannot write a backup to "${partial}": another download is in progress or was interrupted; ` +
-        "use --force to replace it",
-    );
-  }
 }
 
 function asDownloadError(error: unknown, file: string): unknown {

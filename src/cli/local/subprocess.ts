@@ -100,7 +100,7 @@ export async function runServer(
     {
       ...asNodeJs,
       stdio: ["inherit", "inherit", "inherit", "ipc"],
-      env: nodeEnvironment(config),
+      env: { ...nodeEnvironment(config), HOLDFAST_DEV: order.dev ? "1" : undefined },
     },
   );
   for (const signal of forwarded) process.on(signal, () => child.kill(signal));

@@ -12,7 +12,8 @@ import {
   type Variable,
 } from "../../features/environments/shared/variables.ts";
 import { ResolveError, type Reference } from "../../contract/references.ts";
-import { partialListNotice, siblingWarning, warningOf } from "../core/partial-list.ts";
+import { prefixAdvice } from "../../contract/name-prefix.ts";
+import { partialListNotice, warningOf } from "../core/partial-list.ts";
 import type { ListedFolder, Listing } from "./listing.ts";
 import type { Environment } from "./project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -100,10 +101,8 @@ export async function keyVariables(
   for (const prefix of prefixes) {
     const names = (await secretsWithPrefix(prefix, reader)).map(({ name }) => name);
     if (names.length === 0) {
-      throw new ResolveError(`No secret with a value has the prefix "${prefix}"`);
+      throw new ResolveError(`No secret with a value has the prefix "${prefix}". ${prefixAdvice}`);
     }
-    const sibling = siblingWarning(prefix, names);
-    if (sibling !== undefined) warn(sibling);
     secrets.push(...names.map((secretId) => ({ reference: { secretId }, prefix })));
   }
   // A named key is read only if its variable is rendered.
@@ -116,7 +115,7 @@ export async function keyVariables(
       variables.push({ name: identifier(reference.key), reference, prefix });
       continue;
     }
-    const secret = await resolver.content(reference);
+    const secret = { mark: undefined, ...(await resolver.content(reference)) };
     const sources = originsIn(prefix, secret, "keys");
     const surprise = surpriseIn(prefix, secret, sources[0]?.key);
     if (surprise !== undefined) warn(surprise);

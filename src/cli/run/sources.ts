@@ -20,6 +20,7 @@ import {
   type FoundProject,
 } from "./project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { parsePrefix } from "../../contract/name-prefix.ts";
 import { requireUtf8 } from "../core/typed-values.ts";
 
 export interface SourceOptions {
@@ -70,7 +71,7 @@ export async function sourcesOf(
     local,
     overrides: await readEnvFiles(overrideNames, own),
     from: joined(older?.from, options.from),
-    prefixes: joined(older?.fromPrefix, options.fromPrefix),
+    prefixes: joined(older?.fromPrefix, options.fromPrefix?.map(parsePrefix)),
     explicit: joined(variables, options.env),
     upcase: (options.upcase ?? older?.upcase) === true,
     project: older && { prefixes: older.fromPrefix ?? [], names: variables.map(({ key }) => key) },

@@ -13,7 +13,7 @@ import {
   type LoadDeps,
 } from "../../features/scan/shared/load-values.ts";
 import { maxFindings, Scanner, type Finding } from "../../features/scan/shared/scanner.ts";
-import { isSearchable, KnownValues, type Origin } from "../../features/scan/shared/values.ts";
+import { KnownValues, type Origin } from "../../features/scan/shared/values.ts";
 import { leftOutNote, plainTag } from "../../contract/sensitive.ts";
 import { readProblem } from "../changes/read-secrets.ts";
 import { UsageError } from "../core/errors.ts";
@@ -87,7 +87,7 @@ export async function scan(
     Truncated: scanner.isTruncated,
   };
   const verdict = { findings: count, gaps: missing };
-  return { json, text: lines.map(oneLine).join("\n"), verdict, isFailure: count > 0 };
+  return { json, text: lines.map(oneLine).join("\n"), verdict };
 }
 
 function findingLine(each: Scanned["findings"][number]): string {
@@ -118,7 +118,7 @@ export async function scanCommit(client: HoldfastClient, project: string): Promi
   const absent = (scope.shared ?? [])
     .filter((folder) => coverage.gaps.some(({ name, isEmpty }) => isEmpty && name === `${folder}*`))
     .map((folder) => `The shared folder ${folder} has no secret in this region to look for.`);
-  const isBlind = ![...values.origins.keys()].some(isSearchable);
+  const isBlind = values.searched.length === 0;
   const marks = findings.slice(0, 100).flatMap((each) => markCommand(values, each) ?? []);
   const lines = [
     ...findings.map(findingLine),

@@ -36,5 +36,6 @@ export async function disallow(
   for (const warning of response.warnings) printWarning(warning, self);
   const stopped = `Syncs that have stopped: ${response.stopped ?? 0}. Their copies stay where they are.`;
   const text = `${stopped}\n${describeAllowed(response.allowed)}`;
-  return reply("DisallowSyncDestinationResponse", response, text);
+  const isFailure = response.warnings.length > 0;
+  return { ...reply("DisallowSyncDestinationResponse", response, text), isFailure };
 }

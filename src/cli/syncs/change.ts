@@ -13,10 +13,12 @@ import {
   listPlanRows,
   nameCredential,
 } from "../../features/syncs/shared/words.ts";
+import { findPlanHazards } from "../../features/syncs/shared/plan-hazards.ts";
 import type { SyncPlan, SyncSelection } from "../../generated/public-contract.ts";
 import { offerShares, sharesIn } from "../changes/sharing.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
+import { passHazards } from "../core/hazards.ts";
 import { confirm, readText, type PlanOptions } from "../core/input.ts";
 import { isStructured, printWarning, reply, type Output } from "../core/output.ts";
 import { findFolder } from "../environment/service-tokens.ts";
@@ -186,7 +188,10 @@ async function carryOut(
   const { plan } = await submit({ dryRun: true });
   const lines = plan ? formatPlan(plan, destination) : "The credential works.";
   if (plan && !options.dryRun && !isStructured(self)) printErr(`${lines}\n`);
-  for (const warning of plan?.warnings ?? []) printWarning(warning, self);
+  const hazards = findPlanHazards(plan);
+  const remarks = plan?.warnings.filter((text) => !hazards.some(({ message }) => message === text));
+  for (const remark of remarks ?? []) printWarning(remark, self);
+  if (plan?.problem === undefined) await passHazards(hazards, self);
   if (options.dryRun) {
     const text = [lines, ...(plan?.problem === undefined ? [] : [oneLine(plan.problem)])].join(
       "\n",

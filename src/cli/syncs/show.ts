@@ -41,9 +41,9 @@ export async function findSync(
 }
 
 export function describeState(sync: SyncDescription): string {
-  const { name, prefix, destination, cause } = sync;
+  const { name, prefix, destination, cause, notes } = sync;
   const state = `The sync ${name} of ${prefix} to ${destination} is ${nameState(sync)}.`;
-  return oneLine(cause === undefined ? state : `${state} ${cause}`);
+  return oneLine([state, ...(cause === undefined ? [] : [cause]), ...notes].join(" "));
 }
 
 export async function list(options: Options, self: Command): Promise<Output> {
@@ -59,7 +59,7 @@ export async function list(options: Options, self: Command): Promise<Output> {
     sync.comparedDate === undefined ? "" : isoDate(sync.comparedDate),
   ]);
   const table = aligned([["ENVIRONMENT", "NAME", "DESTINATION", "STATE", "COMPARED"], ...rows]);
-  const causes = syncs.filter(({ cause }) => cause !== undefined).map(describeState);
+  const causes = syncs.filter(({ cause, notes }) => cause ?? notes[0]).map(describeState);
   const lines = [
     syncs.length > 0 ? table : "You see no syncs.",
     ...causes,

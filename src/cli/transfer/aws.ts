@@ -33,6 +33,7 @@ import { identify } from "./aws-identity.ts";
 import type { Entry } from "../../base/import-plan.ts";
 import type { End } from "../core/ends.ts";
 import { OutboundAgent } from "../../base/outbound-http.ts";
+import { parsePrefix } from "../../contract/name-prefix.ts";
 import { pagesOf } from "../../contract/pages.ts";
 
 interface SdkError extends Error {
@@ -149,7 +150,9 @@ export class Aws implements Destination, Disposable {
     return contents;
   }
 
-  async #list(filter: string): Promise<SecretListEntry[]> {
+  /** `location` names one secret, or is a prefix. */
+  async #list(location: string): Promise<SecretListEntry[]> {
+    const filter = location.replace(/\*$/, "");
     const Filters = /^[^!]/.test(filter) ? [{ Key: "name" as const, Values: [filter] }] : undefined;
     const listed = new Map<string | undefined, SecretListEntry>();
     const fetchPage = (NextToken: string | undefined) => {
@@ -160,7 +163,8 @@ export class Aws implements Destination, Disposable {
       for (const entry of page.SecretList ?? []) listed.set(entry.ARN, entry);
       requireWithinLimits(listed.size);
     }
-    return [...listed.values()].filter(({ Name = "" }) => Name.startsWith(filter));
+    const prefix = parsePrefix(location);
+    return [...listed.values()].filter(({ Name }) => Name === location || Name?.startsWith(prefix));
   }
 
   async #policy(SecretId: string | undefined): Promise<string | undefined> {

@@ -95,9 +95,6 @@ function noteSurprises(
   const note = (name: string, what: string): void => {
     contents.report("note", name, `${what}; import with -e ${folder} instead`);
   };
-  if (/[A-Za-z\d]$/.test(prefix ?? "")) {
-    note(prefix ?? "", "it has no final slash, so the keys are appended to it");
-  }
   for (const [key, json] of prefix === undefined ? [] : fields) {
     if (json === '""') note(key, "its empty value is lost");
     if (json.startsWith('"{') && jsonFields(plainValue(json)) !== undefined) {

@@ -3,7 +3,6 @@
 import type { Entry } from "../../base/import-plan.ts";
 import { showProgress } from "../../base/progress.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
-import { autoMark, plainTag } from "../../contract/sensitive.ts";
 import { confirmPlan, type PlanOptions } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
 import { forEach } from "./pacer.ts";
@@ -174,15 +173,12 @@ function decide(
 
 function lossesOf(
   secret: Secret,
-  { value, writtenAt = 0, mark }: Comparison & { state: "present" },
+  { value, writtenAt = 0 }: Comparison & { state: "present" },
 ): string[] {
   const isOlder = (currentOf(secret)?.createdAt ?? Infinity) < writtenAt;
   return [
     ...keyChanges(value, secret),
     ...(isOlder ? ["replaces a newer value with an older one"] : []),
-    ...(mark && mark !== autoMark && !secret.tags?.[plainTag]
-      ? [`keeps ${plainTag}=${mark}, so the new value counts as a setting`]
-      : []),
   ];
 }
 

@@ -1,4 +1,5 @@
 // Holdfast's end of a transfer: the destination of an import, and the source of an export.
+import { autoMark, plainTag } from "../../contract/sensitive.ts";
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { limitProblem, type Entry } from "../../base/import-plan.ts";
@@ -6,7 +7,7 @@ import { showProgress } from "../../base/progress.ts";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
 import { leasedFailure, secretsUnder, userTags } from "../changes/read-secrets.ts";
 import { splitIntoBatches, type Change, creationsIn } from "../core/batches.ts";
-import { isCallError } from "../core/errors.ts";
+import { isCallError, unlessDenied } from "../core/errors.ts";
 import type { FileFormat } from "./files.ts";
 import { forEach } from "./pacer.ts";
 import {
@@ -36,10 +37,13 @@ import {
 } from "../../contract/environment-definition.ts";
 import { secretLabel } from "../../contract/errors/error-row.ts";
 import type { Command } from "commander";
-import { fetchEffect, notCheckedTogether } from "../changes/check.ts";
-import { printWarning } from "../core/output.ts";
+import { dryRunBatch, mergeEffects } from "../changes/check.ts";
+import { passHazards } from "../core/hazards.ts";
+import type { Consent } from "../../contract/consent.ts";
+import type { BatchEffect } from "../../generated/public-contract.ts";
+import { hazard } from "../../contract/hazards.ts";
 import { Writer } from "../changes/writer.ts";
-import { effectRows, needsConsent } from "../../features/environments/shared/effect.ts";
+import { findHazards } from "../../features/environments/shared/effect-hazards.ts";
 
 type Stored = ReplyFrom<"GetSecretValue">;
 type Metadata = Pick<
@@ -58,8 +62,8 @@ export class RegionDestination implements Destination {
   readonly #kmsKeyId: string | undefined;
   readonly #self: Command;
   readonly #verdicts = new Map<string, Promise<Verdict>>();
-  /** This is true if the plan, which the user confirms, says that an environment would stop. */
-  #hasShownBreaks = false;
+  readonly #effects: (BatchEffect | undefined)[] = [];
+  #consent: Consent | undefined;
 
   constructor(client: HoldfastClient, kmsKeyId: string | undefined, self: Command) {
     this.#self = self;
@@ -117,7 +121,11 @@ export class RegionDestination implements Destination {
       wanted.id === current?.versionId &&
       differences.includes("versions") &&
       differences.every((part) => part === "versions" || part === "policy");
-    return { state: "present", differences, isPartial, ...storedState(current) };
+    const described = checks.value
+      ? undefined
+      : await unlessDenied(this.#client.describeSecret({ secretId: secret.name }));
+    const isRotated = described?.rotationEnabled;
+    return { state: "present", differences, isPartial, isRotated, ...storedState(current) };
   }
 
   async #versionChecks(secret: Secret, current?: Stored): Promise<Record<string, boolean>> {
@@ -148,7 +156,7 @@ export class RegionDestination implements Destination {
     };
   }
 
-  /** A dry run of every batch, without the secrets that it rejects. */
+  /** A dry run of every batch, without the secrets that it rejects. Throws for a hazard. */
   async check(writes: readonly Write[]): Promise<readonly Entry[]> {
     using progress = showProgress("Checking", writes.length);
     const entries: Entry[] = [];
@@ -159,13 +167,17 @@ export class RegionDestination implements Destination {
     for (const batch of batches) {
       // The later parts of a long history need the secret that the first part creates.
       const changes = batch.filter(({ name }) => !seen.has(name));
-      const results = await this.#dryRun(changes, creations, batches.length, entries);
+      const results = await this.#dryRun(changes, creations, entries);
       for (const { name, arn } of results) arns.set(name, arn);
       creations += creationsIn(results);
       for (const { name } of changes) seen.add(name);
       progress.update(seen.size);
     }
-    entries.push(...(await this.#findHarms(batches, entries)));
+    const replaced = writes
+      .filter(({ found }) => found.state === "present" && found.isRotated)
+      .map(({ secret }) => hazard("rotated_login_replaced", secret));
+    const hazards = findHazards(mergeEffects(this.#effects), [], replaced);
+    this.#consent = await passHazards(hazards, this.#self);
     const moved = writes.filter(
       ({ secret: { name, arn } }) => arn !== undefined && (arns.get(name) ?? arn) !== arn,
     );
@@ -176,34 +188,16 @@ export class RegionDestination implements Destination {
     return [...entries, { action: "note", name, detail }];
   }
 
-  /** Returns a note for each environment that the changes would stop, apart from `rejected`. */
-  async #findHarms(
-    batches: readonly (readonly Change[])[],
-    rejected: readonly Entry[],
-  ): Promise<readonly Entry[]> {
-    if (batches.length > 1) {
-      printWarning(notCheckedTogether, this.#self);
-      return [];
-    }
-    const changes = batches
-      .flat()
-      .filter((each) => rejected.every(({ name }) => name !== each.name));
-    const effect = changes.length > 0 ? await fetchEffect(this.#client, changes) : undefined;
-    const harms = effect ? effectRows(effect).filter((row) => needsConsent([row])) : [];
-    this.#hasShownBreaks = harms.some(({ kind }) => kind === "break");
-    return harms.map(({ label, text }) => ({ action: "note", name: label, detail: text }));
-  }
-
   async #dryRun(
     batch: readonly Change[],
     earlierCreations: number,
-    batchCount: number,
     rejected: Entry[],
   ): Promise<ReplyFrom<"ChangeSecrets">["results"]> {
     for (let changes = batch; changes.length > 0;) {
       try {
-        const writer = new Writer(this.#client, this.#self);
-        return (await writer.dryRunBatch({ changes, earlierCreations }, batchCount)).results;
+        const { results, effect } = await dryRunBatch(this.#client, { changes, earlierCreations });
+        this.#effects.push(effect);
+        return results;
       } catch (error) {
         if (!isCallError(error)) throw error;
         const { message, denial, secretName } = error;
@@ -221,7 +215,7 @@ export class RegionDestination implements Destination {
 
   async write(writes: readonly Write[], onProgress: (done: number) => void): Promise<void> {
     const changes = writes.map((write) => this.#changeOf(write));
-    const writer = new Writer(this.#client, this.#self, { breaks: this.#hasShownBreaks });
+    const writer = new Writer(this.#client, this.#self, this.#consent);
     await writer.apply(changes, onProgress);
   }
 
@@ -236,9 +230,12 @@ export class RegionDestination implements Destination {
       return { action: "create", ...common, ...dates, ...own };
     }
     const hasNewVersions = found.differences.some((part) => /value|versions|labels/.test(part));
+    // The mark of the present value must not turn a new one into a setting.
+    const isUnmarked = (found.mark ?? autoMark) !== autoMark && !secret.tags?.[plainTag];
     return {
       action: "update",
       ...common,
+      removeTagKeys: hasNewVersions && isUnmarked ? [plainTag] : undefined,
       versions: hasNewVersions ? versions : [],
       expectedVersionId: found.version ?? "",
       lastChangedDate: found.isPartial === true ? changedAt : undefined,

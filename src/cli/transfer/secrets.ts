@@ -38,6 +38,8 @@ export type Comparison =
       readonly differences: readonly string[];
       /** Its current version, which a write must still find there. */
       readonly version?: string | undefined;
+      /** Whether it is rotated, and its value differs. */
+      readonly isRotated?: boolean | undefined;
       /** An interrupted run wrote only a part of it. */
       readonly isPartial?: boolean;
       /** Its current value, and when that was written. A plan does not keep the value. */

@@ -1,21 +1,12 @@
 // `import --plain`: marks the imported keys that are settings, and suggests the obvious ones.
 import { jsonFields, plainValue } from "../../base/json-object.ts";
+import { looksLikeSetting } from "../../contract/obvious-settings.ts";
 import { plainTag, sensitivityOf } from "../../contract/sensitive.ts";
 import { UsageError } from "../core/errors.ts";
 import { currentOf, type Contents, type Secret } from "./secrets.ts";
 
 /** AWS's limit for a tag's value. */
 const maxMarkLength = 256;
-
-const commonWord =
-  /^(?:true|false|development|production|staging|test|debug|info|warn(?:ing)?|error|localhost)$/i;
-/** A user, a path or a query may be a credential, as in the URL of a webhook. */
-const origin = /^https?:\/\/[\w.-]+(?::\d+)?\/?$/;
-
-function isObvious(key: string, value: string): boolean {
-  const isPort = /PORT$/i.test(key) && /^\d{1,5}$/.test(value);
-  return isPort || commonWord.test(value) || origin.test(value);
-}
 
 /** A key names a key of a JSON value, or the secret that has `prefix` before it. */
 export function markSettings(contents: Contents, keys: readonly string[], prefix = ""): void {
@@ -48,7 +39,7 @@ function textsOf(secret: Secret, ownKey: string): ReadonlyMap<string, string> {
 function obviousKeys(texts: ReadonlyMap<string, string>, { tags }: Secret): readonly string[] {
   const sensitivity = sensitivityOf(tags?.[plainTag]);
   return [...texts]
-    .filter(([key, text]) => isObvious(key, text) && sensitivity(key) === "sensitive")
+    .filter(([key, text]) => looksLikeSetting(key, text) && sensitivity(key) === "sensitive")
     .map(([key]) => key);
 }
 

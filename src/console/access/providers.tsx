@@ -2,7 +2,13 @@
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
 import type { IdentityProviderDescription } from "../../generated/public-contract.ts";
+import {
+  findBindingHazards,
+  findProviderHazards,
+} from "../../features/environments/shared/trust-hazards.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
+import { client } from "../ui/client.ts";
+import { passHazards } from "../ui/consent.ts";
 import { pairsIn, type Field } from "../ui/form.tsx";
 import { unlessEmpty } from "../../base/unless-empty.ts";
 import { PrincipalInput } from "../ui/name-inputs.tsx";
@@ -46,11 +52,15 @@ export function Providers(): ReactNode {
       variant="primary"
       fields={providerFields}
       success="Saved the provider."
-      request={({ name, kind, authorities, keysUrl, ...oidc }) => ({
-        provider: `provider/${name}`,
-        authorities: unlessEmpty(authorities),
-        ...(kind === "oidc" && { ...oidc, keysUrl: unlessEmpty(keysUrl) }),
-      })}
+      request={async ({ name, kind, authorities, keysUrl, ...oidc }) => {
+        const provider = `provider/${name}`;
+        await passHazards(await findProviderHazards(client, { provider, issuer: oidc.issuer }));
+        return {
+          provider,
+          authorities: unlessEmpty(authorities),
+          ...(kind === "oidc" && { ...oidc, keysUrl: unlessEmpty(keysUrl) }),
+        };
+      }}
     >
       It replaces a provider of the same name, and keeps that one's bindings.
     </ChangeButton>
@@ -140,7 +150,10 @@ function ProviderActions({ provider }: { readonly provider: string }): ReactNode
             placeholder: "sub=repo:acme@12/shop@34:ref:refs/heads/main",
           },
         }}
-        request={({ principal, claims }) => ({ provider, principal, claims: pairsIn(claims) })}
+        request={async ({ principal, claims }) => {
+          await passHazards(findBindingHazards(principal, pairsIn(claims)));
+          return { provider, principal, claims: pairsIn(claims) };
+        }}
         success="Bound the identity."
       />
       <ChangeButton

@@ -6,7 +6,10 @@ import type { ReactNode } from "react";
 import { call } from "../api.ts";
 import { startSignOn, type Session, type Tested } from "../sign-in/session.ts";
 import { useCall } from "../ui/calls.ts";
+import { findProviderHazards } from "../../features/environments/shared/trust-hazards.ts";
 import { ChangeButton, Copyable } from "../ui/change-button.tsx";
+import { client as api } from "../ui/client.ts";
+import { passHazards } from "../ui/consent.ts";
 import { unlessEmpty } from "../../base/unless-empty.ts";
 import { ListPanel } from "../ui/panels.tsx";
 import { ErrorAlert } from "../ui/states.tsx";
@@ -67,6 +70,7 @@ function SetUp({ session, of }: { readonly session: Session; readonly of?: Offer
           trustAddresses: values.trust === "on",
         };
         const client = { issuer: values.issuer.trim(), audience: values.audience.trim() };
+        await passHazards(await findProviderHazards(api, { provider, isForSignOn: true }));
         // Replacing a provider would lose its CAs and its other audiences.
         await (client.issuer === issuer && client.audience === audience
           ? call("UpdateIdentityProvider", settings)

@@ -30,6 +30,7 @@ const changeNames: Readonly<Record<string, string>> = {
   undeleted: "Restored",
   protected: "Protection turned on",
   unprotected: "Protection turned off",
+  unmarked: "Setting mark removed",
 };
 
 export function changeOf({ changes, labels, tagKeys, versionIds }: Entry): ReactNode {

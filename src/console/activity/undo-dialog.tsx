@@ -105,9 +105,9 @@ function Preview({
   readonly onClose: () => void;
 }): ReactNode {
   const changes = plan.items.flatMap(({ change }) => change ?? []);
-  const warnings = [...plan.warnings, ...plan.items.flatMap(({ warning }) => warning ?? [])];
+  const hazards = plan.items.flatMap(({ hazard }) => hazard ?? []);
   const count = plural(changes.length, "secret");
-  const effect = useBatchEffect({ changes });
+  const effect = useBatchEffect({ changes, hazards });
   const change = useChange("ChangeSecrets", {
     consent: effect.consent,
     success: `Changed ${count}.`,
@@ -130,9 +130,9 @@ function Preview({
         Back to {plan.when}, in one batch. If one of these secrets changes meanwhile, nothing is
         written.
       </span>
-      {warnings.length > 0 && (
+      {plan.warnings.length > 0 && (
         <Alert type="warning">
-          {warnings.map((warning) => (
+          {plan.warnings.map((warning) => (
             <div key={warning} className="wrap">
               {warning}
             </div>

@@ -2,7 +2,6 @@
 import { pagesOf } from "../../contract/pages.ts";
 import { byName } from "../../base/objects.ts";
 import {
-  joined,
   planPurged,
   planRestore,
   type RestoreItem,
@@ -65,8 +64,7 @@ const source: UndoSource = {
     if (!(await can("GetSecretValue", secretId, { versionId }))) {
       throw new NotPermitted("you may not read it");
     }
-    const { secretString, secretBinary } = await readValue(secretId, versionId);
-    return { secretString, secretBinary };
+    return readValue(secretId, versionId);
   },
   problem: (error) => {
     const isOfSecret = error instanceof ApiError && [400, 403, 404, 409].includes(error.status);
@@ -139,18 +137,8 @@ async function planOne(listed: SecretListEntry, undo: Undo): Promise<readonly Re
     ({ date, principal }) => date === batch.date && principal === batch.principal,
   );
   if (!isOfBatch) return [];
-  const items = await planRestore(
-    { ...source, history: () => Promise.resolve(past) },
-    secret,
-    undo,
-  );
-  const isChangedSince = past.entries.some(
-    ({ date = 0, labels }) => date > batch.date && labels.length > 0,
-  );
-  const later = warnOfLater(secret.name);
-  return items.map((item) =>
-    isChangedSince && item.change ? { ...item, warning: joined(later, item.warning) } : item,
-  );
+  const known = { ...source, history: () => Promise.resolve(past) };
+  return planRestore(known, secret, { ...undo, undoneAt: batch.date });
 }
 
 /** Reads the values that would change. */
@@ -166,19 +154,11 @@ export async function planScope(scope: Scope, target: Omit<Undo, "batch">): Prom
     purged: await purgedOf({ ...target, batch: undefined }),
     forEach,
   };
-  const { items, warnings } = await (scope.kind === "change"
-    ? planChange(folderSource, scope, target)
-    : planEnvironment(folderSource, target));
+  const { items, warnings } =
+    scope.kind === "change"
+      ? { items: await planUndo(folderSource, scope.change, { ...target, ...scope }), warnings: [] }
+      : await planEnvironment(folderSource, target);
   return { items: await Promise.all(items.map(ifPermitted)), warnings };
-}
-
-async function planChange(
-  folderSource: FolderSource,
-  { change, names }: Extract<Scope, { kind: "change" }>,
-  { region }: RestoreTarget,
-): Promise<Planned> {
-  const { items, changedAgain } = await planUndo(folderSource, change, { names, region });
-  return { items, warnings: changedAgain.map(warnOfLater) };
 }
 
 async function planEnvironment(
@@ -189,10 +169,6 @@ async function planEnvironment(
   const past = await call("GetPastEnvironment", { name, at, view: "restore", deleteNew });
   const items = await planEnvironmentRestore(folderSource, past, target);
   return { items, warnings: describeDifferences(past, name) };
-}
-
-function warnOfLater(name: string): string {
-  return `${name} was changed again later. That change is undone too.`;
 }
 
 async function forEach<Item, Result>(

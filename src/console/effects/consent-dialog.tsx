@@ -1,21 +1,20 @@
 // The common dialog in which guarded-write.ts asks before a harmful write, on top of any page.
-import Alert from "@cloudscape-design/components/alert";
 import type { ReactNode } from "react";
-import { overrideWord } from "../../features/environments/shared/effect.ts";
+import type { Question as HazardQuestion } from "../../contract/consent.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
-import type { ApiError } from "../api.ts";
 import { Dialog } from "../ui/dialog.tsx";
-import type { Consent, Question } from "../ui/consent.ts";
+import { noConsent, type Question } from "../ui/consent.ts";
 import { useBatchEffect } from "./effect.tsx";
+import { HazardAlert } from "./hazards.tsx";
 
-const labels = { title: "This change can stop programs", action: "Save anyway" };
+const labels = { title: "This change can do harm", action: "Go on anyway" };
 
 export function ConsentDialog({ question }: { readonly question: Question }): ReactNode {
   const { subject } = question;
   return "effect" in subject ? (
     <EffectDialog {...question} {...subject} />
   ) : (
-    <RejectionDialog {...question} {...subject} />
+    <HazardDialog {...question} {...subject} />
   );
 }
 
@@ -31,29 +30,24 @@ function EffectDialog(props: Question & { readonly effect: BatchEffect }): React
       }}
       onDismiss={props.cancel}
     >
-      <span>Nothing has been saved yet.</span>
+      <span>Nothing has been changed yet.</span>
     </Dialog>
   );
 }
 
-function RejectionDialog(
-  props: Question & { readonly rejection: ApiError; readonly needed: Consent },
-): ReactNode {
-  const { protection, message } = props.rejection;
+function HazardDialog({ hazards, word, accept, cancel }: Question & HazardQuestion): ReactNode {
   return (
     <Dialog
       {...labels}
       isHarmful
-      phrase={protection && overrideWord(protection.environment)}
+      phrase={word}
       onConfirm={() => {
-        props.accept(props.needed);
+        accept(noConsent);
       }}
-      onDismiss={props.cancel}
+      onDismiss={cancel}
     >
-      <span>Nothing has been saved yet.</span>
-      <div role="alert" className="wrap">
-        <Alert type="warning">{protection?.problems.join(" ") ?? message}</Alert>
-      </div>
+      <span>Nothing has been changed yet.</span>
+      <HazardAlert hazards={hazards} />
     </Dialog>
   );
 }

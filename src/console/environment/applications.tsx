@@ -12,6 +12,7 @@ import { Empty } from "../ui/states.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
 import { insideOf, lastPart, maxColumns, type Inside } from "../folders/inside.ts";
 import { environmentsIn } from "../folders/environments.ts";
+import { useSyncs } from "../syncs/list.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
 const RequestButton = lazy(async () => ({
@@ -42,6 +43,9 @@ export function Environments({ folder }: { readonly folder: string }): ReactNode
   const defined = useWholeList("ListEnvironments", { request: { prefix: parent } }).data?.items;
   const isProtected = (prefix: string): boolean =>
     defined?.find((each) => each.prefix === prefix)?.isProtected === true;
+  const { syncs } = useSyncs(parent, defined?.map((definition) => ({ definition })) ?? []);
+  const isFailing = (prefix: string): boolean =>
+    syncs?.items.some((each) => each.prefix === prefix && each.state === "failing") === true;
   return (
     <div className="row spaced">
       {folders.slice(0, maxColumns).map((each) =>
@@ -59,6 +63,12 @@ export function Environments({ folder }: { readonly folder: string }): ReactNode
               <span title="Protected">
                 {" "}
                 <Icon name="security" ariaLabel="Protected" />
+              </span>
+            )}
+            {isFailing(each) && (
+              <span title="A sync is failing">
+                {" "}
+                <Icon name="status-negative" variant="error" ariaLabel="A sync is failing" />
               </span>
             )}
           </span>

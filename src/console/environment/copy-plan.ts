@@ -4,7 +4,6 @@ import type { CopyFolders } from "../../features/environments/shared/copy-folder
 import { describeOmission } from "../../features/environments/shared/copy-steps.ts";
 import { describeCopy, planCopy } from "../../features/environments/shared/plan-copy.ts";
 import type { DefinitionPlan } from "../../features/environments/shared/plan-definition.ts";
-import { describeExistingShares } from "../../features/environments/shared/shares.ts";
 import { notify, notifyError } from "../ui/notifications.tsx";
 import { client } from "../ui/client.ts";
 
@@ -18,8 +17,6 @@ interface DialogPlan extends Pick<DefinitionPlan, "changes" | "remarks"> {
 export async function planCopyDialog(folders: CopyFolders): Promise<DialogPlan | string> {
   const plan = await planCopy(client, folders);
   if (typeof plan === "string") return plan;
-  const homes = [...plan.definitions.keys()];
-  const around = await Promise.all(homes.map((home) => describeExistingShares(client, home)));
   const finish = async (): Promise<void> => {
     const { omissions, warnings } = await applyCopy(client, plan);
     if (warnings.length > 0) notify(warnings.join(" "));
@@ -31,7 +28,6 @@ export async function planCopyDialog(folders: CopyFolders): Promise<DialogPlan |
     remarks: [
       ...describeCopy(plan).map((each) => `Creates ${each}.`),
       ...plan.omissions.map(describeOmission),
-      ...new Set(around.flat()),
     ],
     success: `Set up ${folders.copy} like ${folders.original}.`,
     finish,

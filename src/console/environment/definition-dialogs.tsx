@@ -15,18 +15,10 @@ import {
   type DefinitionSubject,
 } from "../../features/environments/shared/read-definitions.ts";
 import { defaultOffline, usualEnvironments } from "../../features/environments/shared/stages.ts";
-import {
-  definitionText,
-  parseDefinition,
-  type Definition,
-} from "../../contract/environment-definition.ts";
+import { definitionText, parseDefinition } from "../../contract/environment-definition.ts";
 import { foldersIn, type LoadedFolder } from "../../features/environments/shared/load.ts";
-import {
-  findObsoleteShares,
-  describeExistingShares,
-} from "../../features/environments/shared/shares.ts";
+import {} from "../../features/environments/shared/shares.ts";
 import { variablesOf } from "../../features/environments/shared/variables.ts";
-import { describeRemainingTokens } from "../../features/grants/shared/remaining-tokens.ts";
 import { read } from "../ui/calls.ts";
 import { Choice, TextField } from "../ui/fields.tsx";
 import { unlessEmpty } from "../../base/unless-empty.ts";
@@ -34,7 +26,6 @@ import { client } from "../ui/client.ts";
 import { lastPart } from "../folders/inside.ts";
 import { planCopyDialog } from "./copy-plan.ts";
 import { folderProblem } from "./name-button.tsx";
-import { useProtectionOffer } from "./protection-offer.tsx";
 import { PlanDialog, type Plan } from "./plan-dialog.tsx";
 import { ApplicationInput } from "../ui/name-inputs.tsx";
 import type { InputProps } from "../ui/form.tsx";
@@ -58,7 +49,7 @@ export function ApplicationDialog(props: {
 }): ReactNode {
   const [typed, setTyped] = useState(props.name ?? "");
   const [folder, problem] = [`${typed.trim()}/`, folderProblem(typed.trim())];
-  const offer = useProtectionOffer(`${problem === false ? folder : "new-application/"}prod/`);
+  const [protectProduction, setProtectProduction] = useState(true);
   const [like, setLike] = useState("");
   const planLike = async (): Promise<Plan | string> => {
     const planned = await planCopyDialog({ original: like.replace(/\/?$/, "/"), copy: folder });
@@ -76,15 +67,14 @@ export function ApplicationDialog(props: {
         [`${folder}${name}/`, { ...emptyDefinition, offline: defaultOffline(name) }] as const,
     );
     const changes = await planFirstDefinitions(client, new Map(wanted));
-    const around = await Promise.all(wanted.map(([home]) => describeExistingShares(client, home)));
     const isPlain = typeof changes === "string";
     return {
       changes: isPlain ? [] : changes,
-      remarks: [...new Set(around.flat())],
+      remarks: [],
       success: isPlain
         ? `No definitions were made, so an environment exists once it has a variable. ${changes}`
         : `Created ${folder}.`,
-      finish: () => offer.protect(isPlain ? changes : undefined),
+      protectProduction,
       onDone: () => {
         props.onCreated(folder, isPlain ? usualEnvironments : []);
       },
@@ -108,7 +98,17 @@ export function ApplicationDialog(props: {
         onChange={setTyped}
       />
       <OriginalApplication value={like} onChange={setLike} />
-      {like === "" && offer.input}
+      {like === "" && (
+        <Checkbox
+          checked={protectProduction}
+          description="The server rejects a write that would stop it, from any client."
+          onChange={({ detail }) => {
+            setProtectProduction(detail.checked);
+          }}
+        >
+          Protect production
+        </Checkbox>
+      )}
     </PlanDialog>
   );
 }
@@ -166,22 +166,7 @@ async function planOf(target: DefineProps["target"], form: Form): Promise<Plan |
     return { changes: [], remarks: [], success: `Nothing to change in ${home}.` };
   }
   const success = `${definition ? "Updated" : "Defined"} ${home}, which includes ${wanted.include.join(", ") || "nothing"}.`;
-  return { ...(await planWithShares(subject, wanted)), success };
-}
-
-async function planWithShares(
-  subject: DefinitionSubject,
-  wanted: Definition,
-): Promise<Omit<Plan, "success">> {
-  const { home, definition } = subject;
-  const { changes, remarks } = await planDefinition(subject, wanted);
-  return definition
-    ? {
-        changes,
-        remarks,
-        obsolete: await findObsoleteShares(client, home, definition, wanted),
-      }
-    : { changes, remarks: [...remarks, ...(await describeExistingShares(client, home))] };
+  return { ...(await planDefinition(subject, wanted)), success };
 }
 
 export function DefineDialog({ target, base, offered, onClose }: DefineProps): ReactNode {
@@ -298,10 +283,10 @@ export function DeleteDialog(props: {
   readonly onDeleted: () => void;
   readonly onClose: () => void;
 }): ReactNode {
-  const { prefix, definition = emptyDefinition } = props.column;
+  const { prefix } = props.column;
   const deletion = planDeletion(subjectOf(props.column));
   const { changes = [], leased = [] } = "problem" in deletion ? {} : deletion;
-  const plan = { changes, success: `Deleted ${prefix}.`, onDone: props.onDeleted };
+  const plan = { changes, remarks: [], success: `Deleted ${prefix}.`, onDone: props.onDeleted };
   return (
     <PlanDialog
       title={`Delete ${prefix}`}
@@ -309,11 +294,7 @@ export function DeleteDialog(props: {
       phrase={lastPart(prefix)}
       disabled={"problem" in deletion}
       input={prefix}
-      plan={async () => ({
-        ...plan,
-        remarks: await describeRemainingTokens((each) => read("ListServiceTokens", each), prefix),
-        obsolete: await findObsoleteShares(client, prefix, definition, undefined),
-      })}
+      plan={() => Promise.resolve(plan)}
       onDismiss={props.onClose}
     >
       {"problem" in deletion ? (

@@ -1,13 +1,12 @@
 // The dialog that retires an application or an environment.
 import Alert from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
-import Checkbox from "@cloudscape-design/components/checkbox";
 import ExpandableSection from "@cloudscape-design/components/expandable-section";
 import Modal from "@cloudscape-design/components/modal";
 import { useQuery } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
-import { overrideWord } from "../../features/environments/shared/effect.ts";
+import { overrideWord } from "../../contract/consent.ts";
 import { formatCount } from "../../features/environments/shared/effect-findings.ts";
 import {
   describeItem,
@@ -24,7 +23,7 @@ import {
   type Send,
 } from "../../features/retirement/shared/retire.ts";
 import { useTask } from "../ui/change.ts";
-import { noConsent, type Consent } from "../ui/consent.ts";
+import { noConsent, passHazards, type Consent } from "../ui/consent.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { callWithGuard } from "../ui/guarded-write.ts";
 import { Actions } from "../ui/page.tsx";
@@ -41,11 +40,11 @@ interface Result {
   readonly error: Error | undefined;
 }
 
-/** The plan has found nothing outside that would break, and all inside is meant to end. */
-function sendWith({ overridesProtection }: Pick<Consent, "overridesProtection">): Send {
-  const consent = { ...noConsent, acceptsBreaks: true, overridesProtection };
-  return (operation, request) => callWithGuard(operation, request, consent);
-}
+/** The user accepts the plan's hazards first, and `retire` puts the override into its requests. */
+const send: Send = (operation, request) => {
+  const { overrideProtection = false } = request as Partial<Consent>;
+  return callWithGuard(operation, request, { ...noConsent, force: true, overrideProtection });
+};
 
 function close(): void {
   retiring.set(undefined);
@@ -61,18 +60,16 @@ function Question(props: {
   readonly onResult: (result: Result) => void;
 }): ReactNode {
   const { folder, onResult } = props;
-  const [isOverridden, setOverridden] = useState(false);
-  const send = sendWith({ overridesProtection: isOverridden });
   const task = useTask();
   const { data: plan, error } = useQuery({
     queryKey: ["retirement", folder],
-    queryFn: () => planRetirement(send, folder),
+    queryFn: () => planRetirement(send, { folder }),
     // The person accepts what is on screen, so it must not change by itself.
     refetchOnWindowFocus: false,
     gcTime: 0,
   });
-  const guarded = plan?.environments.filter(({ isProtected }) => isProtected) ?? [];
   const carryOut = async (shown: Retirement): Promise<void> => {
+    await passHazards(shown.hazards);
     const removed: PlannedItem[] = [];
     const onRemoved = (some: readonly PlannedItem[]): void => void removed.push(...some);
     const report = (left: readonly string[], failure?: Error): void => {
@@ -80,22 +77,24 @@ function Question(props: {
       onResult({ folder, left, undoHeading: describeUndo(removed), undoCommands, error: failure });
     };
     try {
-      const outcome = await retire(send, shown, { overrideProtection: isOverridden, onRemoved });
+      const outcome = await retire(send, shown, { onRemoved });
       report(describeLeft(outcome.left, outcome.gaps));
     } catch (failure) {
       if (removed.length === 0) throw failure;
       report([], failure as Error);
     }
   };
-  const isPossible = plan?.dependents.length === 0 && listRemoved(plan).length > 0;
+  const isPossible = plan !== undefined && listRemoved(plan).length > 0;
+  // The question about a protected environment asks for a name already.
+  const asksName = isPossible && !plan.hazards.some(({ isProtected }) => isProtected);
   return (
     <Dialog
       title={`Retire ${folder}`}
       action="Retire"
       size="large"
-      phrase={isPossible ? overrideWord(folder) : undefined}
+      phrase={asksName ? overrideWord(folder) : undefined}
       isHarmful
-      disabled={!isPossible || (guarded.length > 0 && !isOverridden)}
+      disabled={!isPossible}
       change={{ isPending: task.isPending, error: task.error ?? error }}
       onConfirm={() => void (plan && task.run(() => carryOut(plan)))}
       onDismiss={close}
@@ -104,16 +103,6 @@ function Question(props: {
         <Plan plan={plan} />
       ) : (
         error === null && <div>Looking for all that belongs to it…</div>
-      )}
-      {isPossible && guarded.length > 0 && (
-        <Checkbox
-          checked={isOverridden}
-          onChange={({ detail }) => {
-            setOverridden(detail.checked);
-          }}
-        >
-          Override the protection of {guarded.map(({ prefix }) => prefix).join(", ")}
-        </Checkbox>
       )}
     </Dialog>
   );
@@ -130,14 +119,7 @@ function Lines({ lines }: { readonly lines: readonly string[] }): ReactNode {
 }
 
 function Plan({ plan }: { readonly plan: Retirement }): ReactNode {
-  const { folder, items, environments, dependents, gaps } = plan;
-  if (dependents.length > 0) {
-    return (
-      <Alert type="error" header={`${folder} is still needed`}>
-        <Lines lines={dependents} />
-      </Alert>
-    );
-  }
+  const { folder, items, environments, gaps } = plan;
   const removed = listRemoved(plan);
   const secrets = removed.filter(({ kind }) => kind === "secret");
   const left = describeLeft(

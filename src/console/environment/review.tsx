@@ -14,9 +14,7 @@ import {
 import {
   outsideReferences,
   refuseDeclaration,
-  withOutsideChecked,
   withDefinition,
-  type Presence,
 } from "../../features/environments/shared/outside.ts";
 import { planImplicitDefinition } from "../../features/environments/shared/implicit-definition.ts";
 import {
@@ -27,14 +25,12 @@ import { isSetting } from "../../features/environments/shared/variables.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import type { ResponseOf } from "../api.ts";
 import { usePropose } from "./propose.tsx";
-import { can } from "../ui/can.ts";
 import { client } from "../ui/client.ts";
 import { useSession } from "../ui/holders.tsx";
 import { useTask } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
 import { plural } from "../ui/time.tsx";
-import { describeIfFound } from "../values/reveal.ts";
 import { useBatchEffect } from "../effects/effect.tsx";
 import { callWithGuard } from "../ui/guarded-write.ts";
 import { useRisks } from "./risks.tsx";
@@ -42,19 +38,8 @@ import { isOpen } from "./rows.ts";
 import { isOldName, isProposed, maySave, type Edit, type Sheet, type Side } from "./sheet.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
-async function presenceOf(secretId: string): Promise<Presence> {
-  if (!(await can("DescribeSecret", secretId))) return "hidden";
-  const found = await describeIfFound(secretId);
-  return found === undefined || found.deletedDate !== undefined ? "missing" : "found";
-}
-
 /** `stored` has the secrets that stored values refer to, which the user thus has not typed. */
-function planOf(
-  side: Side,
-  presences: ReadonlyMap<string, Presence | undefined>,
-  stored: readonly string[],
-  implicit: Change | undefined,
-): Plan {
+function planOf(side: Side, stored: readonly string[], implicit: Change | undefined): Plan {
   const { may, primaryRegion } = side;
   const lost =
     primaryRegion === undefined
@@ -69,21 +54,16 @@ function planOf(
   const { steps, changes } = planVariableChanges([...side.included, home], wanted, {
     marksSettings: may.tag || isProposed(side),
     editsDetails: may.annotate && !isProposed(side),
-    // A reference may follow a rename in another column, so only the dry run can judge it.
-    force: all.some(([, { rename }]) => rename !== undefined),
   });
   const refused = all.flatMap(([name, { reason }]): Step[] =>
     reason === undefined ? [] : [{ name, action: "cannot", notes: [reason] }],
-  );
-  const checked = steps.map((step) =>
-    withOutsideChecked(step, wanted.get(step.name)?.value, presences),
   );
   const folders = [...side.included, side].map(({ prefix }) => prefix);
   const typed = Array.from(wanted, ([name, { value, isTyped }]): [string, string[]] => [
     name,
     isTyped ? outsideReferences(value, folders).filter((id) => !stored.includes(id)) : [],
   ]);
-  const shown = [...refused, ...checked].filter(({ action }) => action !== "unchanged");
+  const shown = [...refused, ...steps].filter(({ action }) => action !== "unchanged");
   return withDefinition({ steps: shown, changes }, side, implicit, new Map(typed));
 }
 
@@ -97,16 +77,6 @@ interface Plans {
 
 function usePlans(sides: readonly Side[]): Plans {
   const edited = sides.filter(({ edits }) => edits.size > 0);
-  const referred = edited.flatMap(({ prefix, edits }) =>
-    [...edits.values()].flatMap(({ value }) => outsideReferences(value, [prefix])),
-  );
-  const ids = [...new Set(referred)];
-  const found = useQueries({
-    queries: ids.map((id) => ({ queryKey: ["presence", id], queryFn: () => presenceOf(id) })),
-  });
-  const presences = new Map(
-    ids.map((id, at) => [id, found[at]?.isError ? "hidden" : found[at]?.data] as const),
-  );
   const stored = sides.flatMap(({ variables }) =>
     [...variables.values()].flatMap(({ value }) => outsideReferences(value, [])),
   );
@@ -121,14 +91,14 @@ function usePlans(sides: readonly Side[]): Plans {
   });
   const all = edited.map((side, at) => ({
     ...side,
-    ...planOf(side, presences, stored, implicit[at]?.data ?? undefined),
+    ...planOf(side, stored, implicit[at]?.data ?? undefined),
   }));
   const changed = all.filter(({ steps }) => steps.length > 0);
   const proposed = changed.filter(isProposed);
   const saves = proposed.length === 0 || proposed.length < changed.length;
   const plans = saves ? all.filter((plan) => !proposed.includes(plan)) : proposed.slice(0, 1);
   const later = proposed.filter((plan) => !plans.includes(plan)).map(({ prefix }) => prefix);
-  return { plans, later, isChecking: [...found, ...implicit].some(({ isPending }) => isPending) };
+  return { plans, later, isChecking: implicit.some(({ isPending }) => isPending) };
 }
 
 function listedSteps(plan: Plan & Side): readonly Step[] {
@@ -200,7 +170,10 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
   const fits = batch.changes.length <= batchLimits.changes;
   const isPlanned = count === steps.length && fits && reads === 0 && !isChecking;
   const own = plans.map(({ prefix }) => prefix);
-  const effect = useBatchEffect({ ...(isPlanned && batch), folder: proposal?.prefix, own });
+  const edited = plans.flatMap(({ edits }) => [...edits.values()]);
+  const hazards = edited.flatMap((each) => each.hazards ?? []);
+  const folder = proposal?.prefix;
+  const effect = useBatchEffect({ ...(isPlanned && batch), folder, own, hazards });
   const apply = async (): Promise<void> => {
     onSaved(await callWithGuard("ChangeSecrets", batch, effect.consent), count);
     next();

@@ -103,7 +103,11 @@ function absentFrom({ prefix, secrets }: Side, names: Iterable<string>): Member[
   return [...names]
     .filter((name) => name.startsWith(prefix) && definedFolder(name) === undefined)
     .filter((name) => !secrets.some((each) => each.name === name && hasVariables(each)))
-    .map((name) => ({ prefix, secret: { name }, isUnread: isNamedByValue(prefix, { name }) }));
+    .map((name) => ({
+      prefix,
+      secret: { name, mark: undefined },
+      isUnread: isNamedByValue(prefix, { name }),
+    }));
 }
 
 export function rowsOf(state: State, region: string, proposals: readonly Proposal[] = []): Row[] {

@@ -2,7 +2,7 @@
 // It lives as long as its page, and is in no cache.
 import { isSameContent, type Wanted } from "../../features/environments/shared/changes.ts";
 import { preparePromotion } from "../../features/environments/shared/promotion.ts";
-import { planRename } from "../../features/environments/shared/rename.ts";
+import { type RenamePlan, planRename } from "../../features/environments/shared/rename.ts";
 import type { Rename } from "../../features/environments/shared/renamed-references.ts";
 import { resultsOf, type Result } from "../../features/environments/shared/results.ts";
 import {
@@ -32,6 +32,7 @@ export interface Edit extends Wanted {
   readonly rename?: Rename;
   /** The edit that the rename has replaced. */
   readonly previous?: Edit | undefined;
+  readonly hazards?: RenamePlan["hazards"];
 }
 
 /** Whether the edit removes the old name of a rename, which the new name's row shows too. */
@@ -175,7 +176,7 @@ export class Sheet {
   #keep(key: string, name: string, outcome: Outcome): void {
     this.#values.set(key, outcome);
     // The listing may be behind.
-    if ("value" in outcome) this.#values.set(keyOf({ name, ...outcome }), outcome);
+    if ("value" in outcome) this.#values.set(keyOf({ name, mark: undefined, ...outcome }), outcome);
   }
 
   /** Secret values do not stay in an abandoned browser, unless an edit may need them. */
@@ -264,7 +265,12 @@ export class Sheet {
       const { prefix: origin = from } = this.side(from)?.variables.get(name) ?? {};
       const lack = origin === from ? "does not have it" : `inherits it from ${origin}`;
       const edit = this.side(from)?.edits.get(name);
-      const own = { name, prefix: from, secret: { name: from + name }, isOwn: true };
+      const own = {
+        name,
+        prefix: from,
+        secret: { name: from + name, mark: undefined },
+        isOwn: true,
+      };
       const source = { ...own, covered: [], rivals: [], ...stored, value: (edit ?? stored)?.value };
       const isMissing = edit === undefined ? stored === undefined : edit.value === undefined;
       const side = this.side(from);
@@ -312,7 +318,8 @@ export class Sheet {
     for (const [prefix, wishes] of plan.wanted) {
       const edits = Array.from(wishes, ([name, wish]): [string, Edit] => {
         const notes = [...(name === to ? plan.warnings : []), ...(wish.notes ?? [])];
-        return [name, { ...wish, notes, rename, previous: this.side(prefix)?.edits.get(name) }];
+        const previous = this.side(prefix)?.edits.get(name);
+        return [name, { ...wish, notes, rename, previous, hazards: plan.hazards }];
       });
       this.stage(prefix, edits);
     }

@@ -1,4 +1,4 @@
-// The command palette: screens, actions and secrets, from the keyboard.
+// The command palette: screens, actions, syncs and secrets, from the keyboard.
 import Box from "@cloudscape-design/components/box";
 import Icon, { type IconProps } from "@cloudscape-design/components/icon";
 import Input from "@cloudscape-design/components/input";
@@ -9,6 +9,8 @@ import { signOut } from "../api.ts";
 import { usePaged } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { FocusFirstField } from "../ui/dialog.tsx";
+import { useSyncs } from "../syncs/list.ts";
+import { folderPath } from "../ui/folders.ts";
 import { secretPath } from "../ui/links.ts";
 import { notifyError } from "../ui/notifications.tsx";
 import { useDebounced, wordFilters } from "../ui/search.ts";
@@ -18,7 +20,7 @@ import { toggleTheme } from "./theme.ts";
 
 interface Command {
   readonly label: string;
-  readonly kind: "Screen" | "Action" | "Secret";
+  readonly kind: "Screen" | "Action" | "Sync" | "Secret";
   /** A path, or what to do. */
   readonly target: string | (() => unknown);
 }
@@ -26,6 +28,7 @@ interface Command {
 const icons: Readonly<Record<Command["kind"], IconProps.Name>> = {
   Screen: "arrow-right",
   Action: "command-prompt",
+  Sync: "refresh",
   Secret: "key",
 };
 
@@ -47,6 +50,16 @@ function useFixedCommands(offered: readonly ScreenRow[]): readonly Command[] {
       .filter(([isOffered]) => isOffered)
       .map(([, label, target]): Command => ({ label, kind: "Action", target })),
   ];
+}
+
+/** A sync is shown beside its environment's name. */
+function useSyncCommands(typed: string): readonly Command[] {
+  const { items = [] } = useSyncs("").syncs ?? {};
+  return (typed === "" ? [] : items).map(({ name, prefix, destination }) => ({
+    label: `Sync ${name} of ${prefix} to ${destination}`,
+    kind: "Sync",
+    target: folderPath(prefix),
+  }));
 }
 
 /** A user who may not list secrets can still open one by its name. */
@@ -81,9 +94,15 @@ export function Palette({ offered, onClose }: PaletteProps): ReactNode {
   const [isEntered, setEntered] = useState(false);
   const secrets = useSecretCommands(typed.trim());
   const words = typed.toLowerCase().split(" ");
-  const commands = useFixedCommands(offered)
-    .filter(({ label }) => words.every((word) => label.toLowerCase().includes(word)))
-    .concat(secrets.found);
+  const syncs = useSyncCommands(typed.trim());
+  const isMatch = ({ label }: Command): boolean =>
+    words.every((word) => label.toLowerCase().includes(word));
+  // Syncs come last, so that a secret's name and Enter still open that secret.
+  const commands = [
+    ...useFixedCommands(offered).filter(isMatch),
+    ...secrets.found,
+    ...syncs.filter(isMatch).slice(0, 8),
+  ];
   const at = Math.min(position, commands.length - 1);
   const run = ({ target }: Command): void => {
     onClose();
@@ -92,7 +111,9 @@ export function Palette({ offered, onClose }: PaletteProps): ReactNode {
   };
   useEffect(() => {
     const chosen = commands[at];
-    if (!isEntered || (!secrets.isDone && (chosen?.kind ?? "Secret") === "Secret")) return;
+    if (!isEntered || (!secrets.isDone && !["Screen", "Action"].includes(String(chosen?.kind)))) {
+      return;
+    }
     setEntered(false);
     if (chosen !== undefined) run(chosen);
   });

@@ -1,10 +1,12 @@
 // A table of grants, with the button that revokes one.
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
+import { describeRevoked } from "../../features/grants/shared/revocation.ts";
 import type { GrantDescription } from "../../generated/public-contract.ts";
 import { describeRevocation } from "./token-revocation.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { shownName } from "../ui/links.ts";
+import { notify } from "../ui/notifications.tsx";
 import { ListPanel } from "../ui/panels.tsx";
 import { Secondary } from "../ui/text.tsx";
 import { Time } from "../ui/time.tsx";
@@ -76,13 +78,15 @@ function Revoke(props: {
       label="Revoke"
       title={`Revoke the access of ${holder} to ${prefix}`}
       variant="inline-link"
-      request={() => ({ holder, prefix })}
-      success={`Revoked the grant of ${holder} on ${prefix}.`}
-      onSuccess={({ warnings }) => {
-        props.onWarnings(warnings);
+      request={() => ({ holder, prefix, withInnerGrants: true })}
+      onSuccess={(response) => {
+        const { text, isFailure } = describeRevoked(holder, prefix, response);
+        if (!isFailure) notify(text);
+        props.onWarnings(isFailure ? [text, ...response.warnings] : response.warnings);
       }}
     >
-      It takes effect immediately. You are then shown any other way in which they have access.
+      Their grants inside the folder end too, immediately. You are then shown any other way in which
+      they have access.
     </ChangeButton>
   );
 }

@@ -17,6 +17,7 @@ import { plural } from "../ui/time.tsx";
 import { useUnsaved } from "../ui/unsaved.tsx";
 import { Administrators } from "./administrators.tsx";
 import { GrantHolder } from "./grant-holder.tsx";
+import { describeRevoked } from "../../features/grants/shared/revocation.ts";
 import { useSharedAccess, type Access } from "./shared-access.ts";
 import { Cell, contains } from "./matrix-cell.tsx";
 import "./matrix.css";
@@ -52,10 +53,27 @@ function nameOf(row: Row, { added }: Draft): string {
   return typeof row === "string" ? row : (added[row] ?? "").trim();
 }
 
-/** Revocations go last, so that a holder whose grant moves is never without access. */
+/**
+ * Revocations go last, so that a holder whose grant moves is never without access. The outermost
+ * one ends the order, because it takes the inner grants with it.
+ */
 function inSavingOrder(edits: readonly Edit[]): readonly Edit[] {
   const isLast = ({ level }: Edit): number => Number(level === "revoke");
-  return edits.toSorted((one, other) => isLast(one) - isLast(other));
+  return edits.toSorted(
+    (one, other) => isLast(one) - isLast(other) || other.prefix.length - one.prefix.length,
+  );
+}
+
+/** Returns the warnings. `others` are the holder's other edits. */
+async function saveEdit(holder: string, { prefix, level }: Edit, others: readonly Edit[]) {
+  if (level !== "revoke") return (await call("PutGrant", { holder, prefix, level })).warnings;
+  // The user may be moving the grant from an application to one of its environments.
+  const isMoved = others.some((each) => each.level !== "revoke" && each.prefix.startsWith(prefix));
+  const laterPrefixes = others.flatMap((each) => (each.level === "revoke" ? each.prefix : []));
+  const request = { holder, prefix, withInnerGrants: !isMoved, laterPrefixes };
+  const response = await call("DeleteGrant", request);
+  const { text, isFailure } = describeRevoked(holder, prefix, response);
+  return isFailure && !isMoved ? [text, ...response.warnings] : response.warnings;
 }
 
 export function Matrix({ columns, grants }: Props): ReactNode {
@@ -73,12 +91,10 @@ export function Matrix({ columns, grants }: Props): ReactNode {
   const save = async (): Promise<void> => {
     const warnings = new Set<string>();
     const ordered = inSavingOrder(edits);
-    for (const [at, { row, prefix, level }] of ordered.entries()) {
-      const holder = await holderNamed(nameOf(row, draft));
-      const response = await (level === "revoke"
-        ? call("DeleteGrant", { holder, prefix })
-        : call("PutGrant", { holder, prefix, level }));
-      for (const each of response.warnings) warnings.add(each);
+    for (const [at, edit] of ordered.entries()) {
+      const holder = await holderNamed(nameOf(edit.row, draft));
+      const others = edits.filter((each) => each.row === edit.row && each !== edit);
+      for (const each of await saveEdit(holder, edit, others)) warnings.add(each);
       onWarnings([...warnings]);
       setDraft({ added, edits: ordered.slice(at + 1) });
     }

@@ -261,7 +261,10 @@ function OffboardButton({ who, options, start }: OffboardProps): ReactNode {
           onConfirm={confirm}
           onDismiss={toggle}
         >
-          <span>Their credentials, sessions and grants are revoked permanently.</span>
+          <span>
+            Their credentials, sessions and grants are revoked permanently. The syncs that they
+            created are paused until an owner resumes them.
+          </span>
           <Checkbox
             checked={rotate}
             onChange={({ detail }) => {

@@ -122,7 +122,9 @@ function Grants(props: { keyId: string; grants: DescribeKeyUseResponse["grants"]
               title={`Revoke the grant of ${shownName(holder)}`}
               variant="inline-link"
               request={() => ({ keyId, holder })}
-              success="Revoked the grant."
+              success={({ warnings }) =>
+                `Revoked the grant${warnings.length > 0 ? ", but not all of their access" : ""}.`
+              }
               onSuccess={onSuccess}
             >
               They keep the data keys that they have already decrypted.

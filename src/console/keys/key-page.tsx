@@ -6,6 +6,8 @@ import type { ReactNode } from "react";
 import { useParams } from "react-router";
 import { lastingArn } from "../../contract/lasting-arn.ts";
 import { pendingWindowDays, rotationPeriodDays } from "../../contract/limits.ts";
+import { hazard } from "../../contract/hazards.ts";
+import { isUsedKey } from "../../contract/used-keys.ts";
 import type { KeyMetadata } from "../../generated/public-contract.ts";
 import { PolicyPanel } from "../access/policy-panel.tsx";
 import { TagsPanel } from "../access/tags-panel.tsx";
@@ -134,8 +136,7 @@ function StateActions({ keyId, of }: KeyProps): ReactNode {
         request={({ days }) => ({ keyId, pendingWindowInDays: Number(days) })}
       >
         The key is disabled now and destroyed after the waiting period. Whatever it encrypts is then
-        lost, also outside Holdfast. So the request is rejected if secrets or applications use the
-        key.
+        lost, also outside Holdfast.
       </ChangeButton>
     </>
   );
@@ -296,11 +297,12 @@ function Aliases({ keyId, of }: KeyProps): ReactNode {
             title={`Delete ${aliasName}`}
             variant="inline-link"
             request={() => ({ aliasName })}
+            findHazards={() =>
+              isUsedKey(of) ? [hazard("key_alias_in_use", { alias: aliasName })] : []
+            }
             success={`Deleted ${aliasName}.`}
           >
             Secrets that name their key by this alias cannot get new values until it exists again.
-            {of.lastUsedDate !== undefined &&
-              " Applications use this key, and their files that name it by this alias cannot be decrypted until then."}
           </ChangeButton>
         ),
       }}

@@ -10,7 +10,6 @@ import type {
   GetProposalResponse,
   Proposal,
 } from "../../generated/public-contract.ts";
-import { describeAffectedShares } from "../../features/environments/shared/shares.ts";
 import {
   describeOwnValues,
   isPlainChange,
@@ -179,7 +178,7 @@ function Decision(props: DecisionProps & { readonly effect: BatchEffect | undefi
     known: props.effect,
     own: [folder],
     reviewed: props.changes,
-    ...(!mayApprove && { asks: [], folder }),
+    ...(!mayApprove && { folder }),
   });
   const approve = useChange("ApproveProposal", {
     success: "Applied the proposal.",
@@ -189,11 +188,6 @@ function Decision(props: DecisionProps & { readonly effect: BatchEffect | undefi
   return (
     <div className="stack">
       {Boolean(effect.view) && <Container>{effect.view}</Container>}
-      {describeAffectedShares(props.effect).map((each) => (
-        <Alert key={each} type="warning">
-          {each}
-        </Alert>
-      ))}
       {effect.question}
       <ErrorAlert error={approve.error} />
       <Buttons

@@ -13,6 +13,8 @@ import type {
 } from "../../generated/public-contract.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
+import { useTask } from "../ui/change.ts";
+import { passHazards } from "../ui/consent.ts";
 import { TextField } from "../ui/fields.tsx";
 import { useForm } from "../ui/form.tsx";
 import { GuardedWizard } from "../ui/guarded-wizard.tsx";
@@ -27,6 +29,7 @@ import { Missing, Problems, Progress, useMoveRun } from "./move-progress.tsx";
 import type { Move, Moved } from "./moves.ts";
 import { Findings, Readiness } from "./readiness.tsx";
 import { Links } from "./replication.tsx";
+import { parsePrefix } from "../../contract/name-prefix.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
 const scopes = [
@@ -35,7 +38,7 @@ const scopes = [
     label: "All secrets",
     description: "The management of shared identities moves with them",
   },
-  { value: "prefix", label: "Secrets with a name prefix" },
+  { value: "prefix", label: "Secrets in a folder" },
   { value: "name", label: "One secret" },
 ];
 
@@ -70,12 +73,12 @@ function useScope({ move, links }: MoveProps) {
       when: () => move.other !== undefined,
     },
     scope: { label: "Secrets", choices: scopes },
-    prefix: { label: "Name prefix", placeholder: "prod/", when: ({ scope }) => scope === "prefix" },
+    prefix: { label: "Folder", placeholder: "prod/", when: ({ scope }) => scope === "prefix" },
     name: { label: "Secret", input: SecretInput, when: ({ scope }) => scope === "name" },
   });
   const { other, scope: kind, prefix, name } = form.values;
   const byKind: Record<string, [FailBackRequest, string]> = {
-    prefix: [{ prefix }, `Names that start with ${prefix}`],
+    prefix: [{ prefix: parsePrefix(prefix) }, `Names that start with ${parsePrefix(prefix)}`],
     name: [{ name }, name],
   };
   const [scope, words] = byKind[kind] ?? [{}, "All secrets"];
@@ -87,6 +90,7 @@ function Steps({ move, links }: MoveProps): ReactNode {
   const [step, setStep] = useState(0);
   const [typed, setTyped] = useState("");
   const { form, other, scope, words } = useScope({ move, links });
+  const task = useTask("notify");
   const { run, start } = useMoveRun(() => move.send(other, scope));
   // A dry run walks every replica: it is repeated for each step, and not for other changes.
   const plan = useQuery({
@@ -100,6 +104,10 @@ function Steps({ move, links }: MoveProps): ReactNode {
   if (run !== undefined && plan.data !== undefined) {
     return <Progress run={run} plan={plan.data} onContinue={start} />;
   }
+  const submit = async (): Promise<void> => {
+    await passHazards((plan.data && (await move.findHazards?.(other, scope, plan.data))) ?? []);
+    start();
+  };
   const confirmation = phrase !== "" && (
     <TextField label={`To confirm, type ${phrase}`} value={typed} onChange={setTyped} />
   );
@@ -143,7 +151,7 @@ function Steps({ move, links }: MoveProps): ReactNode {
         setStep(next);
         setTyped("");
       }}
-      onSubmit={start}
+      onSubmit={() => void task.run(submit)}
       onCancel={() => void navigate("/regions")}
     />
   );

@@ -1,6 +1,12 @@
 // The three ways to change the primary region of secrets, behind one interface.
+import type { Hazard } from "../../contract/hazards.ts";
+import {
+  findFailoverHazards,
+  findSwitchoverHazards,
+} from "../../features/replication/shared/region-moves.ts";
 import type { FailBackRequest, FailOverResponse } from "../../generated/public-contract.ts";
 import { call } from "../api.ts";
+import { can } from "../ui/can.ts";
 
 /** A response of any of them. */
 export interface Moved {
@@ -23,6 +29,7 @@ export interface Move {
   /** The label of the other region. Absent: the server knows it. */
   readonly other?: string;
   readonly send: (other: string, scope: FailBackRequest) => Promise<Moved>;
+  readonly findHazards?: (other: string, scope: FailBackRequest, plan: Moved) => Promise<Hazard[]>;
 }
 
 export const moves: readonly Move[] = [
@@ -35,6 +42,11 @@ export const moves: readonly Move[] = [
     send: async (from, scope) => {
       const failover = await call("FailOver", { from, ...scope });
       return { ...failover, to: [failover.region ?? ""], waiting: [], failover };
+    },
+    findHazards: async (from, { prefix, name }, { failover }) => {
+      if (prefix || name || failover === undefined) return [];
+      const links = await call("ListRegions", {}).catch(() => ({ identityHome: from }));
+      return findFailoverHazards(failover, links);
     },
   },
   {
@@ -51,5 +63,9 @@ export const moves: readonly Move[] = [
     purpose: "Hand this region's secrets to another, without loss.",
     other: "New primary region",
     send: async (to, scope) => ({ ...(await call("SwitchOver", { to, ...scope })), to: [to] }),
+    findHazards: async (to) => {
+      if (!(await can("CheckReadiness"))) return [];
+      return findSwitchoverHazards(to, (await call("CheckReadiness", { to })).findings);
+    },
   },
 ];

@@ -6,6 +6,7 @@ import { breakMessage } from "../../features/environments/shared/effect.ts";
 import {
   adoptedLine,
   changedSince,
+  findAdoptionHazards,
   relatedWarning,
 } from "../../features/replication/shared/orphan-groups.ts";
 import type {
@@ -83,11 +84,8 @@ function GroupDialog({ action, prefix, title, onClose }: DialogProps): ReactNode
   const { changes = [], names, warnings = [], related = [], effect: known } = plan ?? {};
   // The server adopts nothing after which an environment would not resolve, whatever the user says.
   const isBreak = known !== undefined && breakMessage(known) !== undefined;
-  const effect = useBatchEffect({ known, ...(isBreak && { asks: [] }) });
-  // The consent names its secrets, so it does not cover one that a later dry run adds.
-  const replaced = changedSince(changes);
-  const changed = replaced.join(", ");
-  const [forced, setForced] = useState("");
+  const hazards = findAdoptionHazards(changes);
+  const effect = useBatchEffect({ known, hazards, ...(isBreak && { folder: prefix }) });
   const isPlanned = plan !== undefined && plan.error === undefined;
   const change = useChange(`${action}Orphan`, {
     success: [`${action}ed the writes to ${prefixes.join(", ")}.`, ...warnings].join(" "),
@@ -96,7 +94,10 @@ function GroupDialog({ action, prefix, title, onClose }: DialogProps): ReactNode
     consent: effect.consent,
   });
   const confirm = async (): Promise<void> => {
-    const result = await change.run({ prefixes, ...(changed !== "" && { forced: replaced }) });
+    const result = await change.run({
+      prefixes,
+      ...(hazards.length > 0 && { forced: changedSince(changes) }),
+    });
     // A failure may mean that the plan is outdated, and a new array repeats the dry run.
     if (result === undefined) setPrefixes([...prefixes]);
   };
@@ -104,7 +105,7 @@ function GroupDialog({ action, prefix, title, onClose }: DialogProps): ReactNode
     <Dialog
       {...{ title, action, change, effect }}
       phrase={action === "Discard" ? "discard" : undefined}
-      disabled={!isPlanned || isBreak || (changed !== "" && forced !== changed)}
+      disabled={!isPlanned || isBreak}
       onConfirm={() => void confirm()}
       onDismiss={onClose}
     >
@@ -135,16 +136,6 @@ function GroupDialog({ action, prefix, title, onClose }: DialogProps): ReactNode
           Include {group}
         </Checkbox>
       ))}
-      {changed !== "" && (
-        <Checkbox
-          checked={forced === changed}
-          onChange={({ detail }) => {
-            setForced(detail.checked ? changed : "");
-          }}
-        >
-          Replace the later changes to {changed}
-        </Checkbox>
-      )}
     </Dialog>
   );
 }

@@ -3,7 +3,9 @@ import Alert from "@cloudscape-design/components/alert";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
 import { orphanGroups } from "../../features/replication/shared/orphan-groups.ts";
+import { hazard } from "../../contract/hazards.ts";
 import type { GetOrphanResponse, OrphanEntry } from "../../generated/public-contract.ts";
+import { callDryRun } from "../api.ts";
 import { breakable } from "../ui/breakable.tsx";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
@@ -116,6 +118,10 @@ function OrphanActions({ id = "", name = "", versionId }: OrphanEntry): ReactNod
             },
           }}
           request={({ label }) => ({ id, label })}
+          findHazards={async ({ label }) => {
+            const { warnings } = await callDryRun("AdoptOrphan", { id, label });
+            return warnings.map((fact) => hazard("orphan_outdated", { fact }));
+          }}
         >
           The value becomes a new version of {name}, in the secret's primary region.
         </ChangeButton>

@@ -1,12 +1,14 @@
 // Replication rules, and the regions whose requests this one accepts.
-import Alert from "@cloudscape-design/components/alert";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
 import type { ProtectionRule } from "../../generated/public-contract.ts";
-import { describeStopped } from "../../features/replication/shared/stopped-environments.ts";
-import type { RequestOf } from "../api.ts";
+import { hazard, type Hazard } from "../../contract/hazards.ts";
+import { nameUsedKeys } from "../../contract/used-keys.ts";
+import { parsePrefix } from "../../contract/name-prefix.ts";
+import { findStoppedEnvironments } from "../../features/replication/shared/stopped-environments.ts";
+import { call } from "../api.ts";
 import { useCall } from "../ui/calls.ts";
-import { useCan } from "../ui/can.ts";
+import { can, useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { pairsIn } from "../ui/form.tsx";
 import { ListPanel } from "../ui/panels.tsx";
@@ -57,6 +59,7 @@ function StandIn({
       title={`${verb} requests for ${region}`}
       variant="inline-link"
       request={() => ({ region, enabled })}
+      findHazards={() => (enabled ? [] : findStandInHazards(region))}
       success="Saved the stand-in setting."
     >
       Requests that are signed for {region}, and its ARNs, are {verb.toLowerCase()}ed here from now
@@ -69,16 +72,10 @@ function tagsOf({ tags }: ProtectionRule): string {
   return tags.map(({ key = "", value = "" }) => `${key}=${value}`).join(", ");
 }
 
-function StoppedEnvironments(rule: RequestOf<"PlanUnprotectRegion">): ReactNode {
-  const query = useCall("PlanUnprotectRegion", rule);
-  return (
-    <Loaded query={query}>
-      {(plan) => {
-        const warning = describeStopped(rule.to, plan);
-        return warning !== undefined && <Alert type="warning">{warning}</Alert>;
-      }}
-    </Loaded>
-  );
+async function findStandInHazards(region: string): Promise<Hazard[]> {
+  if (!(await can("ListKeys"))) return [];
+  const keys = nameUsedKeys((await call("ListKeys", { limit: 1_000 })).keys);
+  return keys === "" ? [] : [hazard("key_arns_in_use", { keys, region })];
 }
 
 function Rules({
@@ -96,7 +93,7 @@ function Rules({
       success="Added the rule. Replication continues in the background."
       fields={{
         to: { label: "Replicate to", ...(choices.length > 0 && { choices }) },
-        prefix: { label: "Name prefix", placeholder: "prod/", optional: true },
+        prefix: { label: "Folder", placeholder: "prod/", optional: true },
         tags: {
           label: "Tags",
           description: "One key=value on each line. A secret must have all.",
@@ -104,7 +101,7 @@ function Rules({
           optional: true,
         },
       }}
-      request={({ tags, ...rule }) => ({ ...rule, tags: pairsIn(tags) })}
+      request={({ to, prefix, tags }) => ({ to, prefix: parsePrefix(prefix), tags: pairsIn(tags) })}
     >
       Matching secrets, present and future, get a replica. This region's principals, policies and
       credentials are shared with the other region, which must follow them first.
@@ -130,12 +127,16 @@ function Rules({
             variant="inline-link"
             phrase={to}
             request={() => ({ to, prefix, tags })}
+            findHazards={() =>
+              call("PlanUnprotectRegion", { to, prefix, tags }).then(
+                (plan) => findStoppedEnvironments(to, plan),
+                // No failure of the plan may prevent the removal.
+                () => [],
+              )
+            }
             success="Removed the rule."
           >
-            <SpaceBetween size="s">
-              <div>The replicas in {to} that only this rule asks for are deleted.</div>
-              <StoppedEnvironments to={to} prefix={prefix} tags={tags} />
-            </SpaceBetween>
+            The replicas in {to} that only this rule asks for are deleted.
           </ChangeButton>
         ),
       }}

@@ -1,16 +1,22 @@
 // Shows the objections to rotating a secret, on its page and before a rotation on demand.
 import Button from "@cloudscape-design/components/button";
-import Checkbox from "@cloudscape-design/components/checkbox";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
-import { useId, useState, type ReactNode } from "react";
+import { useId, type ReactNode } from "react";
 import {
   advisoryWarning,
-  concernsRetry,
   findMeaning,
   isOpenObjection,
 } from "../../features/rotation/shared/objections.ts";
+import {
+  concerns,
+  describeUnchecked,
+  findRotationHazards,
+  lacksCheck,
+  type Start,
+} from "../../features/rotation/shared/rotation-hazards.ts";
+import type { Hazard } from "../../contract/hazards.ts";
 import type {
   CheckRotationResponse,
   RotationFinding,
@@ -19,6 +25,7 @@ import type {
 import { read } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
+import { passHazards } from "../ui/consent.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { secretPath } from "../ui/links.ts";
 import { Panel } from "../ui/panels.tsx";
@@ -126,7 +133,12 @@ export function RotateNowDialog({
       secretId={secretId}
       action="Rotate now"
       change={rotate}
-      onConfirm={() => void rotate.run({ secretId, requireRelinked: true })}
+      start="now"
+      onConfirm={(accepted) =>
+        void rotate.run(
+          accepted.then((hazards) => ({ secretId, requireRelinked: hazards.length === 0 })),
+        )
+      }
       onClose={onClose}
     >
       The credential changes now, and applications must read the new value.{" "}
@@ -146,8 +158,8 @@ export function RetryDialog({ secretId, onClose }: DialogProps): ReactNode {
       secretId={secretId}
       action="Retry now"
       change={retry}
-      isRelevant={concernsRetry}
-      onConfirm={() => void retry.run({ secretId })}
+      start="retry"
+      onConfirm={(accepted) => void retry.run(accepted.then(() => ({ secretId })))}
       onClose={onClose}
     >
       The rotation resumes now, and applications must then read the new value.
@@ -158,43 +170,41 @@ export function RetryDialog({ secretId, onClose }: DialogProps): ReactNode {
 interface StartProps extends DialogProps {
   readonly action: string;
   readonly change: { readonly isPending: boolean; readonly error: Error | null };
-  readonly isRelevant?: (finding: RotationFinding) => boolean;
-  readonly onConfirm: () => void;
+  readonly start: Start;
+  /** The promise resolves once the user has accepted the hazards that it holds. */
+  readonly onConfirm: (accepted: Promise<readonly Hazard[]>) => void;
   readonly children: ReactNode;
 }
 
-/** Needs the user's consent if there is an objection, or if the search for them has failed. */
 function StartDialog(props: StartProps): ReactNode {
-  const { secretId, action, change, isRelevant = () => true, onConfirm, onClose } = props;
+  const { secretId, action, change, start, onConfirm, onClose } = props;
   const mayCheck = useCan("CheckRotation", secretId);
   const query = useObjections(secretId);
-  const [isAgreed, setAgreed] = useState(false);
-  const needsConsent =
-    query.isError || query.data?.findings.filter(isRelevant).some(isOpenObjection) === true;
+  const accept = async (): Promise<readonly Hazard[]> => {
+    const hazards = query.data
+      ? findRotationHazards(secretId, query.data.findings, start)
+      : describeUnchecked(secretId, query.error?.message ?? lacksCheck, start);
+    await passHazards(hazards);
+    return hazards;
+  };
   return (
     <Dialog
       title={action}
       action={action}
-      disabled={mayCheck === undefined || query.isLoading || (needsConsent && !isAgreed)}
+      disabled={mayCheck === undefined || query.isLoading}
       change={change}
-      onConfirm={onConfirm}
+      onConfirm={() => {
+        onConfirm(accept());
+      }}
       onDismiss={onClose}
     >
       <div>{props.children}</div>
       {mayCheck === true && (
         <Loaded query={query}>
-          {({ findings }) => <Objections findings={findings.filter(isRelevant)} />}
+          {({ findings }) => (
+            <Objections findings={findings.filter((each) => concerns(each, start))} />
+          )}
         </Loaded>
-      )}
-      {needsConsent && (
-        <Checkbox
-          checked={isAgreed}
-          onChange={({ detail }) => {
-            setAgreed(detail.checked);
-          }}
-        >
-          Rotate anyway
-        </Checkbox>
       )}
     </Dialog>
   );

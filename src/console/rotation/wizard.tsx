@@ -6,7 +6,13 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { skipToken, useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
-import { isOpenObjection } from "../../features/rotation/shared/objections.ts";
+import {
+  describeUnchecked,
+  findRotationHazards,
+  lacksCheck,
+} from "../../features/rotation/shared/rotation-hazards.ts";
+import type { RequestOf } from "../api.ts";
+import { passHazards } from "../ui/consent.ts";
 import type {
   CheckRotationRequest,
   CheckRotationResponse,
@@ -100,6 +106,20 @@ interface StepsProps {
   readonly stored: DescribeRotationResponse;
 }
 
+/** Returns the request once the user has accepted the hazards that the check has found. */
+async function acceptHazards(
+  request: RequestOf<"RotateSecret">,
+  { data: checked, error }: ReturnType<typeof useCheck>,
+): Promise<RequestOf<"RotateSecret">> {
+  const { secretId, rotateImmediately } = request;
+  const start = rotateImmediately ? "now" : "later";
+  const hazards = checked
+    ? findRotationHazards(secretId, checked.findings, start)
+    : describeUnchecked(secretId, error?.message ?? lacksCheck, start);
+  await passHazards(hazards);
+  return { ...request, requireRelinked: hazards.length === 0 };
+}
+
 function Steps({ secretId, stored }: StepsProps): ReactNode {
   const navigate = useNavigate();
   const [step, setStep] = useState(0);
@@ -120,7 +140,7 @@ function Steps({ secretId, stored }: StepsProps): ReactNode {
     },
   });
   useUnsaved(chosen.isEdited || schedule.form.isEdited ? "unsaved" : "none");
-  const isChecked = hasPassed(check.data) || override.values.isAccepted === "on";
+  const isChecked = check.data?.passed === true || override.values.isAccepted === "on";
   const steps = [
     {
       title: "Function",
@@ -163,14 +183,9 @@ function Steps({ secretId, stored }: StepsProps): ReactNode {
       submitButtonText={schedule.request.rotateImmediately ? "Save and rotate" : "Save"}
       isLoadingNextStep={save.isPending}
       onCancel={leave}
-      onSubmit={() => void save.run({ ...target, ...schedule.request, requireRelinked: true })}
+      onSubmit={() => void save.run(acceptHazards({ ...target, ...schedule.request }, check))}
     />
   );
-}
-
-/** An objection for which the schedule would not wait passes the check, but still needs consent. */
-function hasPassed(check: CheckRotationResponse | undefined): boolean {
-  return check?.passed === true && !check.findings.some(isOpenObjection);
 }
 
 function Check({
@@ -207,7 +222,7 @@ function Check({
         ) : (
           <SpaceBetween size="m">
             <Loaded query={query}>{(result) => <CheckResult {...result} />}</Loaded>
-            {!hasPassed(query.data) && override}
+            {query.data?.passed !== true && override}
           </SpaceBetween>
         )}
       </div>
@@ -235,7 +250,7 @@ function Review({ name, schedule, check, error }: ReviewProps): ReactNode {
             "First rotation": schedule.request.rotateImmediately
               ? "Now"
               : "Later: the settings are tested now",
-            Check: hasPassed(check) ? passed : "Not passed",
+            Check: check?.passed === true ? passed : "Not passed",
           }}
         />
       </Panel>

@@ -1,7 +1,7 @@
 // The form that creates a service token of either kind, and then shows the pipeline that uses it.
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
-import { isOfPullRequests } from "../../features/grants/shared/pull-request-subject.ts";
+import { findTrustHazards } from "../../features/environments/shared/trust-hazards.ts";
 import type { OpenProvider } from "../../generated/public-contract.ts";
 import type { RequestOf } from "../api.ts";
 import { levelFieldUpTo, targetField } from "../grants/grant-fields.ts";
@@ -9,6 +9,8 @@ import { useWarnings } from "../grants/warnings.tsx";
 import { breakable } from "../ui/breakable.tsx";
 import { useCall } from "../ui/calls.ts";
 import { ChangeSteps } from "../ui/change-button.tsx";
+import { client } from "../ui/client.ts";
+import { passHazards } from "../ui/consent.ts";
 import type { Field, Values } from "../ui/form.tsx";
 import { plural } from "../ui/time.tsx";
 import { NewCredential } from "./credential.tsx";
@@ -41,8 +43,14 @@ export function CreateToken(props: Props): ReactNode {
       label={label}
       title={prefix === undefined ? label : `Create a service token for ${prefix}`}
       fields={fields}
-      isHarmful={isForPullRequests}
-      request={toRequest}
+      request={async (values) => {
+        const request = toRequest(values);
+        const { subject } = request;
+        await passHazards(
+          await findTrustHazards(client, { prefix: values.prefix.trim(), subject }),
+        );
+        return request;
+      }}
       onSuccess={({ warnings, missingShares }) => {
         onWarnings(warnings, missingShares);
       }}
@@ -74,10 +82,6 @@ type FormValues = Readonly<Record<string, string>>;
 
 function isTrust({ kind }: FormValues): boolean {
   return kind === "trust";
-}
-
-function isForPullRequests(values: FormValues): boolean {
-  return isTrust(values) && isOfPullRequests(values["subject"]?.trim() ?? "");
 }
 
 function describeKinds(providers: readonly OpenProvider[] | undefined): Field {
@@ -136,14 +140,6 @@ function describeFields(
       description:
         "It must match exactly, as in repo:acme@12/shop@34:ref:refs/heads/main or project_path:acme/shop:ref_type:branch:ref:main. A job that is rejected prints its own.",
       when: isTrust,
-    },
-    consent: {
-      label: "Trust every pull request",
-      description:
-        "Anyone who can push a branch to that repository gets this access without a review.",
-      kind: "checkbox",
-      isRequired: true,
-      when: isForPullRequests,
     },
     level: levelFieldUpTo("write"),
     days: {

@@ -29,12 +29,13 @@ export interface PageSyncs {
   readonly syncs: Syncs | undefined;
 }
 
+/** Without a defined environment among `columns`, there are no syncs to ask for. */
 export function useSyncs(
   folder: string,
-  columns: readonly { readonly definition?: unknown }[],
+  columns?: readonly { readonly definition?: unknown }[],
 ): PageSyncs {
+  const isPossible = columns?.some(({ definition }) => definition) ?? true;
   const filter = folder === "" ? {} : { prefix: folder };
-  const isPossible = columns.some(({ definition }) => definition);
   const [mayList] = useChecks(isPossible ? [["ListSyncs", undefined, filter]] : []);
   const { data: syncs, isError } = useQuery({
     // The first name makes Watch refresh it, because a change to a secret starts a copy.

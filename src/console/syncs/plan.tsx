@@ -10,6 +10,8 @@ import { breakable } from "../ui/breakable.tsx";
 import { useTask } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
+import { passHazards } from "../ui/consent.ts";
+import { findPlanHazards } from "../../features/syncs/shared/plan-hazards.ts";
 import { Warning } from "../ui/text.tsx";
 
 interface Choices {
@@ -97,6 +99,7 @@ export function PlanDialog(props: Props): ReactNode {
   const missing = plan?.missingShares ?? [];
   const offer = useShareOffer(missing, "unchecked");
   const accept = async (): Promise<void> => {
+    await passHazards(findPlanHazards(plan));
     await offer.share(() => submit({ adopt, planId: plan?.id }));
     onAccepted();
   };

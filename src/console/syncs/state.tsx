@@ -22,7 +22,7 @@ export function State({ sync }: { readonly sync: Sync }): ReactNode {
 
 export function ColumnSync(props: { readonly sync: Sync; readonly onOpen: () => void }): ReactNode {
   const { sync, onOpen } = props;
-  const { prefix, name, destination, cause, comparedDate, principal } = sync;
+  const { prefix, name, destination, cause, notes, comparedDate, principal } = sync;
   return (
     <div className="column-sync" role="group" aria-label={`Sync ${name}`}>
       <div className="row">
@@ -50,6 +50,7 @@ export function ColumnSync(props: { readonly sync: Sync; readonly onOpen: () => 
         )}
       </div>
       {cause !== undefined && <div className="note wrap">{cause}</div>}
+      {notes.length > 0 && <div className="note wrap">{notes.join(" ")}</div>}
       {/* The cause names a command, although the console can do the same. */}
       {sync.state === "failing" && principal !== undefined && (
         <button

@@ -12,6 +12,8 @@ import { breakable } from "./breakable.tsx";
 import { useCan, type Check } from "./can.ts";
 import { useChange, type ChangeOptions, type Pending } from "./change.ts";
 import { Dialog } from "./dialog.tsx";
+import { passHazards } from "./consent.ts";
+import type { Hazard } from "../../contract/hazards.ts";
 import { useForm, type Field, type Values } from "./form.tsx";
 
 export interface ChangeButtonProps<Op extends Operation, Key extends string> extends Omit<
@@ -29,6 +31,8 @@ export interface ChangeButtonProps<Op extends Operation, Key extends string> ext
   readonly phrase?: string;
   readonly fields?: Readonly<Record<Key, Field>>;
   readonly request: (values: Values<Key>) => Pending<Op>;
+  /** The user must accept these before the request is sent. */
+  readonly findHazards?: (values: Values<Key>) => Promise<readonly Hazard[]> | readonly Hazard[];
   /** Shown after the call until the user closes it. Nothing else keeps the response. */
   readonly result?: (response: ResponseOf<Op>) => ReactNode;
   /** Closes the result after this time. */
@@ -127,6 +131,10 @@ function ChangeDialog<Op extends Operation, Key extends string>(
   const { operation, title, label, phrase, request, children, onDismiss } = props;
   const form = useForm(props.fields ?? ({} as Record<Key, Field>));
   const change = useChange(operation, { ...props, errors: "inline" });
+  const checkedRequest = async (): Promise<RequestOf<Op>> => {
+    await passHazards((await props.findHazards?.(form.values)) ?? []);
+    return request(form.values);
+  };
   return (
     <Dialog
       title={title}
@@ -135,7 +143,7 @@ function ChangeDialog<Op extends Operation, Key extends string>(
       isHarmful={props.isHarmful === true || props.isHarmful?.(form.values) === true}
       disabled={!form.isComplete}
       change={change}
-      onConfirm={() => void change.run(request(form.values))}
+      onConfirm={() => void change.run(checkedRequest())}
       onDismiss={onDismiss}
     >
       {children !== undefined && <div className="wrap">{children}</div>}

@@ -1,32 +1,30 @@
 // What a user has accepted for one write of secrets, and the questions that wait for an answer.
+import type * as contract from "../../contract/consent.ts";
+import type { Hazard } from "../../contract/hazards.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
-import type { ApiError } from "../api.ts";
 import { createStore } from "./store.ts";
 
-export interface Consent {
-  /** The user has accepted that unprotected environments stop. */
-  readonly acceptsBreaks: boolean;
-  /** The user has typed the name of a protected environment that the write would stop. */
-  readonly overridesProtection: boolean;
+export interface Consent extends contract.Consent {
   /** Makes the accepted shares and then the change, and revokes them if the change fails. */
   readonly withShares: <Result>(change: () => Promise<Result>) => Promise<Result>;
 }
 
 export const noConsent: Consent = {
-  acceptsBreaks: false,
-  overridesProtection: false,
+  force: false,
+  overrideProtection: false,
   withShares: (change) => change(),
 };
+
+/** The first page must not wait for the table of hazards. */
+const loadContract = () => import("../../contract/consent.ts");
 
 export class WriteCancelled extends Error {
   override readonly name = "WriteCancelled";
   override readonly message = "You cancelled the change, so it was not saved.";
 }
 
-/** A question is about the effect of a dry run, or about a write that the server has rejected. */
-type Subject =
-  | { readonly effect: BatchEffect }
-  | { readonly rejection: ApiError; readonly needed: Consent };
+/** The dialog for an effect finds its hazards itself, because an accepted share removes some. */
+type Subject = { readonly effect: BatchEffect } | contract.Question;
 
 export interface Question {
   readonly id: string;
@@ -49,4 +47,18 @@ export function askUser(subject: Subject): Promise<Consent> {
   }).finally(() => {
     questions.set(questions.get().filter((each) => each.id !== id));
   });
+}
+
+/** Call it before anything is changed. Rejects with `WriteCancelled` unless the user accepts. */
+export async function passHazards(hazards: readonly Hazard[]): Promise<contract.Consent> {
+  if (hazards.length === 0) return noConsent;
+  return (await loadContract()).obtainConsent(hazards, noConsent, askUser);
+}
+
+/** Makes a call that the server may reject for a hazard, and repeats it if the user accepts. */
+export async function sendPastHazards<Result>(
+  send: (consent: contract.Consent) => Promise<Result>,
+  given: contract.Consent = noConsent,
+): Promise<Result> {
+  return (await loadContract()).sendWithConsent(send, given, askUser);
 }

@@ -21,7 +21,7 @@ interface DialogProps {
   /** A failure that is not the error of `change`. */
   readonly failure?: ReactNode;
   readonly effect?: Readonly<
-    Record<"view" | "question", ReactNode> & Record<"isCleared" | "isHarmful", boolean>
+    { view?: ReactNode; question: ReactNode } & Record<"isCleared" | "isHarmful", boolean>
   >;
   readonly size?: ModalProps.Size;
   readonly onConfirm: () => void;

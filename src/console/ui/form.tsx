@@ -26,8 +26,6 @@ export interface Field {
   readonly placeholder?: string;
   readonly initial?: string | undefined;
   readonly optional?: true;
-  /** A checkbox must be checked. Every other field is required unless it is optional. */
-  readonly isRequired?: true;
   /** `pairs`: one `key=value` on each line, for `pairsIn`. Default: a line of text. */
   readonly kind?: "number" | "multiline" | "pairs" | "checkbox" | "radio" | "password";
   /** Makes it a selection. The first is the initial one. */
@@ -95,7 +93,7 @@ function problemOf({ kind }: Field, value: string): string | undefined {
 }
 
 function isAcceptable(field: Field, value: string): boolean {
-  if (field.kind === "checkbox") return value === "on" || field.isRequired !== true;
+  if (field.kind === "checkbox") return true;
   if (value.trim() === "" && field.optional !== true) return false;
   return problemOf(field, value) === undefined;
 }

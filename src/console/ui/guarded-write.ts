@@ -4,30 +4,25 @@
 // A write of secrets has two checks. For example, a user moves AWSCURRENT of `shared/db` to a
 // version without the key `host`, to which `shop/prod/URL` refers:
 //
-// 1. A dry run returns the effect, and the user must accept each break and lock-out in it. A page
-//    that shows the effect itself passes the user's consent. For any other, a common dialog asks.
-// 2. The write tells the server to reject what the user has not accepted. That covers a break that
-//    arises after the dry run, and a write whose dry run failed or does not exist. The common
-//    dialog then shows the server's reason, and the write is repeated if the user accepts it.
-//
-// The second check does not replace the first, because it finds no lock-out in an unprotected
-// environment.
-import { effectRows, needsConsent } from "../../features/environments/shared/effect.ts";
+// 1. A dry run returns the effect, and the user must accept each hazard in it. A page that shows
+//    the effect itself passes the user's consent. For any other, a common dialog asks.
+// 2. The write tells the server to reject a break that the user has not accepted, such as one that
+//    arises after the dry run. The common dialog then asks, and the write is repeated.
 import {
   isGuardedMethod,
   toEquivalentBatch,
 } from "../../features/environments/shared/guarded-writes.ts";
 import type { GuardedMethod, GuardedRequest } from "../../contract/api-client.ts";
+import { toRequestFields } from "../../contract/consent.ts";
 import type { Change } from "../../features/environments/shared/read-definitions.ts";
 import {
-  ApiError,
   callDryRun,
   callWithoutGuard,
   type Operation,
   type RequestOf,
   type ResponseOf,
 } from "../api.ts";
-import { askUser, noConsent, type Consent } from "./consent.ts";
+import { askUser, noConsent, sendPastHazards, type Consent } from "./consent.ts";
 
 export const dryRunTimeoutMs = 10_000;
 
@@ -41,18 +36,17 @@ export async function callWithGuard<Op extends Operation>(
   given?: Consent,
 ): Promise<ResponseOf<Op>> {
   const method = operation.charAt(0).toLowerCase() + operation.slice(1);
+  if (operation === "RemoveMember") {
+    return sendPastHazards(({ force }) => callWithoutGuard(operation, { ...request, force }));
+  }
   if (!isGuardedMethod(method)) return callWithoutGuard(operation, request);
   const changes = toEquivalentBatch(method, request as GuardedRequest<GuardedMethod>);
-  let consent = given ?? (await askAboutEffect(changes));
-  for (;;) {
-    const { acceptsBreaks, overridesProtection: overrideProtection } = consent;
-    const checked = { ...request, rejectBreaks: !acceptsBreaks, overrideProtection };
-    try {
-      return await consent.withShares(() => callWithoutGuard(operation, checked));
-    } catch (error) {
-      consent = await askAboutRejection(error, consent);
-    }
-  }
+  const defaults = operation === "ChangeSecrets" && { protectProduction: true };
+  const consent = given ?? (await askAboutEffect(changes));
+  return sendPastHazards((accepted) => {
+    const checked = { ...defaults, ...request, ...toRequestFields(method, accepted) };
+    return consent.withShares(() => callWithoutGuard(operation, checked));
+  }, consent);
 }
 
 async function askAboutEffect(changes: readonly Change[]): Promise<Consent> {
@@ -63,17 +57,6 @@ async function askAboutEffect(changes: readonly Change[]): Promise<Consent> {
     (response) => response.effect,
     () => undefined,
   );
-  return effect && needsConsent(effectRows(effect)) ? askUser({ effect }) : noConsent;
-}
-
-/** Returns a wider consent. Rethrows an error that no further consent can resolve. */
-async function askAboutRejection(error: unknown, consent: Consent): Promise<Consent> {
-  if (!(error instanceof ApiError)) throw error;
-  if (error.code === "environment_protected" && !consent.overridesProtection) {
-    return askUser({ rejection: error, needed: { ...consent, overridesProtection: true } });
-  }
-  if (error.code === "environments_broken" && !consent.acceptsBreaks) {
-    return askUser({ rejection: error, needed: { ...consent, acceptsBreaks: true } });
-  }
-  throw error;
+  const { findHazards } = await import("../../features/environments/shared/effect-hazards.ts");
+  return effect && findHazards(effect).length > 0 ? askUser({ effect }) : noConsent;
 }

@@ -1,8 +1,7 @@
 // Reads a value in order to show it. The value lives in the state of the component that shows it,
 // and nowhere else.
 import { useEffect, useEffectEvent, useState } from "react";
-import { call, type ResponseOf } from "../api.ts";
-import { codeOf, read } from "../ui/calls.ts";
+import { call } from "../api.ts";
 import { notify } from "../ui/notifications.tsx";
 import { saveFile } from "../ui/save-file.ts";
 
@@ -82,13 +81,4 @@ export function currentVersionIn(
   versions: Readonly<Record<string, readonly string[]>>,
 ): string | undefined {
   return Object.keys(versions).find((id) => versions[id]?.includes(currentLabel));
-}
-
-export function describeIfFound(
-  secretId: string,
-): Promise<ResponseOf<"DescribeSecret"> | undefined> {
-  return read("DescribeSecret", { secretId }).catch((error: unknown) => {
-    if (["secret_not_found", "access_denied"].includes(codeOf(error) ?? "")) return undefined;
-    throw error;
-  });
 }

@@ -1,5 +1,6 @@
 // Errors of environments. Only a missing definition is "not found": on that error, AWS clients
 // retry, or delete what they have synchronized.
+import { quotedCommand } from "../commands/remedy.ts";
 import { error, invalidParameter, invalidState } from "./error-row.ts";
 
 /** Ends the message of `environment_protected`. A prompt for the override leaves it out. */
@@ -38,6 +39,16 @@ export const environmentErrors = {
     invalidState,
     ({ folder, limit }) =>
       `${folder} has more than ${limit} secrets. Retire the folders inside it first.`,
+  ),
+  retirement_unfinished: error<{ folder: string }>(
+    invalidState,
+    ({ folder }) => `${folder} still has secrets. Run ${quotedCommand("retire", folder)} again.`,
+  ),
+  // Terraform matches "scheduled for deletion".
+  secret_retired: error<{ name: string; folder: string }>(
+    invalidState,
+    ({ name, folder }) =>
+      `${name} is scheduled for deletion with the retired ${folder}, and only an administrator can restore it. To free the name for a new value, an administrator runs ${quotedCommand("retire", folder, { purge: true })}.`,
   ),
   folders_not_listed: error<{ reason: string }>(
     invalidState,

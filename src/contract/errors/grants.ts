@@ -68,6 +68,11 @@ export const grantErrors = {
     ({ name, prefix }) =>
       `The grant of the service token ${name} was revoked, so a new credential would have no access. Run ${quotedCommand("token revoke", name, { environment: prefix })}, and create it again.`,
   ),
+  service_tokens_elsewhere: error<{ prefix: string }>(
+    invalidState,
+    ({ prefix }) =>
+      `The service tokens and syncs of ${prefix} must end with it, but another region manages identities. First run ${quotedCommand("token revoke", "NAME", { environment: prefix })} or ${quotedCommand("sync delete", "NAME", { environment: prefix })} there.`,
+  ),
   grant_to_self: error<Decided>(
     accessDenied,
     ({ decision }) =>

@@ -149,13 +149,13 @@ export const regionErrors = {
   identities_elsewhere: error<{ region: string }>(
     invalidState,
     ({ region }) =>
-      `This region's principals, policies, key aliases and shared rotation functions are managed in ${region}. Change them there.`,
+      `This region's principals, policies, key aliases, syncs, webhooks and shared rotation functions are managed in ${region}. Change them there.`,
   ),
   identities_decided_here: error<{ region: string }>(
     invalidState,
     ({ region }) =>
       `${region} manages the shared identities; run this command in the region that is to follow. ` +
-      `To move them, use ${quotedCommand("region switchover")}. To do it here anyway, add --force.`,
+      `To move them, use ${quotedCommand("region switchover")}.`,
   ),
 
   region_keys_replaced: error<{ region: string }>(

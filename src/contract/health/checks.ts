@@ -27,7 +27,10 @@ const node = {
 const client = {
   connection: { finds: "No node responds" },
   credentials: { finds: "The token is rejected" },
-  environments: { finds: "An environment that cannot be read, or a token of one that is gone" },
+  environments: {
+    finds:
+      "An environment that cannot be read, unprotected production, or a token that cannot read its environment",
+  },
   shares: {
     finds: "A share that is unused, opens another environment or bypasses an approval rule",
   },
@@ -124,13 +127,14 @@ const status = {
   },
   backups: {
     title: "Backups",
-    finds: "No schedule, a failure, or no readable backup from the last two intervals",
+    finds:
+      "No schedule and no `--no-backups`, a failure, or no readable backup from the last two intervals",
     alert: {
       name: "HoldfastBackupFailing",
       severity: "warning",
       after: "30m",
       on: "error",
-      summary: "Scheduled backups fail.",
+      summary: "Scheduled backups fail, or a member has none scheduled.",
       runbook: `\`${commandLine("status")}\` has the cause. Check the destination's space and credentials.`,
     },
   },

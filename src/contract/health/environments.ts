@@ -5,6 +5,7 @@ import type {
   ListEnvironmentsRequest,
   ListEnvironmentsResponse,
 } from "../../generated/public-contract.ts";
+import { shareHolder, sharedFolderOf } from "../../base/share-holders.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 import {
   errorOf,
@@ -93,6 +94,20 @@ function adviseDeclaring(command: string): string {
   return `If everyone who may change that value may also have that secret, run ${command}. Otherwise remove the reference.`;
 }
 
+function describeLockedOut({ prefix = "", isProtected, check }: EnvironmentFolder): Problem[] {
+  const holder = shareHolder(sharedFolderOf(prefix));
+  return (check?.lockedOut ?? []).map(({ name, unshared }) => {
+    const token = name === undefined ? "A service token" : `The service token ${name}`;
+    const shares = unshared.map((source) => quotedCommand("access grant", holder, "read", source));
+    return (isProtected ? errorOf : warningOf)(
+      `${token} cannot read ${prefix}.`,
+      shares.length > 0
+        ? `Share the sources that it needs with ${shares.join(" and ")}.`
+        : `Its grant was revoked, or a policy denies it a secret or a key. If nothing needs it, revoke it.`,
+    );
+  });
+}
+
 function resultsOf(listed: readonly EnvironmentFolder[]): Problem[] {
   const results = listed.flatMap(({ prefix = "", check }) => {
     if (!check?.problems.length) return [];
@@ -112,7 +127,10 @@ function resultsOf(listed: readonly EnvironmentFolder[]): Problem[] {
     );
     return [unreadable, ...undeclared];
   });
-  const passed = listed.filter(({ check }) => check?.problems.length === 0);
+  results.push(...listed.flatMap(describeLockedOut));
+  const passed = listed.filter(
+    ({ check }) => check?.problems.length === 0 && check.lockedOut.length === 0,
+  );
   if (passed.length > 0) {
     const limit = passed.some(({ check }) => check?.hasUnreadable)
       ? " References were not followed into values that you may not read."

@@ -66,6 +66,8 @@ export interface NodeReport extends NodeSettings {
   readonly consoleUrl: string;
   /** What a trial of its next start found. */
   readonly nextStart: Readonly<Record<StartCheck, readonly Problem[]>>;
+  /** What its data directory should not have. A member of release 0.9.0 does not report it. */
+  readonly keyStorage?: readonly Problem[];
   readonly certificates: readonly ChainCertificate[];
   /** Why `certificates` lacks the CA of `--tls-ca`, if that file is unusable. */
   readonly serverCaProblem?: string | undefined;
@@ -76,6 +78,8 @@ export interface NodeReport extends NodeSettings {
   readonly isAuditWritable: boolean;
   readonly auditFileLostAt?: number | undefined;
   readonly auditShipping: readonly ShippingStatus[];
+  /** By the job's name. A member of 0.9.0 sends none, because it exits when a job has a fault. */
+  readonly troubledJobs?: Readonly<Record<string, "failing" | "hung" | undefined>> | undefined;
 }
 
 /** One certificate in the chain of a node's server or peer certificate. */

@@ -18,7 +18,8 @@ export const leader = {
   },
   unsealing: {
     title: "Unsealing",
-    finds: "A member whose configured key or key program would not unseal it after a restart",
+    finds:
+      "A member whose key file, passphrase file or key program would not unseal it after a restart",
     stopsApplications: true,
     alert: {
       name: "HoldfastWouldStaySealed",
@@ -26,6 +27,31 @@ export const leader = {
       after: "15m",
       summary: "MEMBER would stay sealed after a restart.",
       runbook: `Give the node the current unseal key, or repair its key program, as \`${commandLine("doctor")}\` says.`,
+    },
+  },
+  "key-storage": {
+    title: "Key storage",
+    finds:
+      "A member whose data directory has an unseal key or admin.env, unless it runs with `--dev`",
+    // The findings quote the member's paths.
+    needs: "ListRegions",
+    alert: {
+      name: "HoldfastKeyBesideData",
+      severity: "warning",
+      after: "1d",
+      summary: "A copy of the data directory of MEMBER would reveal secrets.",
+      runbook: `Run \`${commandLine("cluster move-keys")}\` on its machine, as \`${commandLine("doctor")}\` says.`,
+    },
+  },
+  jobs: {
+    title: "Background jobs",
+    finds: "A background job of a member that hangs, or fails in a way that no other check reports",
+    alert: {
+      name: "HoldfastJobFailing",
+      severity: "warning",
+      after: "15m",
+      summary: "A background job of MEMBER fails or hangs.",
+      runbook: `\`${commandLine("doctor")}\` names the job, and the node's log shows where it failed.`,
     },
   },
   audit: {
@@ -128,7 +154,8 @@ export const leader = {
   },
   syncs: {
     title: "Syncs",
-    finds: "A sync that fails, that a recovery has paused, or that a standby could not continue",
+    finds:
+      "A sync that fails, that has missed a change while paused, that a recovery has paused, or that a standby could not continue",
     alert: {
       name: "HoldfastSyncFailing",
       severity: "warning",

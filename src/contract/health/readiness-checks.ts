@@ -11,7 +11,7 @@ export interface RegionPair {
 }
 
 export interface ReadinessCheck {
-  /** Unless set, the region is not ready: the problem would stop an application or lose a write. */
+  /** Unless set, the region is not ready: the problem would stop an application or lose data. */
   readonly isWarning?: true;
   /** Something could not be assessed, so the verdict is incomplete. */
   readonly isGap?: true;
@@ -104,7 +104,7 @@ export const readiness = {
   environment_source_missing: {
     names: secrets,
     summary: "Secrets that a replicated environment needs, and that have no replica in TO",
-    fixes: [["from", commandLine("region protect", { to: "TO", prefix: "SOURCE" })]],
+    fixes: [["from", commandLine("region protect", { to: "TO", prefix: "SOURCE*" })]],
     takeoverFixes: [["from", commandLine("secret replicate", "SOURCE", "TO")]],
   },
   failed_replica: {
@@ -159,7 +159,7 @@ export const readiness = {
   rotation_superuser_missing: {
     names: secrets,
     summary: "Rotations and leases whose superuser secret (masterarn) has no replica in TO",
-    fixes: [["from", commandLine("region protect", { to: "TO", prefix: "SUPERUSER" })]],
+    fixes: [["from", commandLine("region protect", { to: "TO", prefix: "SUPERUSER*" })]],
     takeoverFixes: [["from", commandLine("secret replicate", "SUPERUSER", "TO")]],
   },
   rotation_principal_missing: {
@@ -201,6 +201,10 @@ export const readiness = {
     summary: "Console URLs of FROM that TO does not use, so that single sign-on would fail there",
     fixes: [["to", "restart every node with the console enabled, and URL in console.url"]],
   },
+  backups_missing: {
+    summary: "Regions that take no scheduled backups, although FROM does",
+    fixes: [["to", "restart every node with --backup-to DESTINATION, or with a backup section"]],
+  },
   primary_inactive: {
     isWarning: true,
     names: secrets,
@@ -215,27 +219,13 @@ export const readiness = {
   webhook_missing: {
     isWarning: true,
     names: ["ListWebhooks"],
-    summary: "Webhooks that TO lacks",
-    fixes: [["to", commandLine("webhook create", "NAME", { url: "URL", signingKeyFile: "FILE" })]],
-  },
-  webhook_key_differs: {
-    isWarning: true,
-    names: ["ListWebhooks"],
-    summary: "Webhooks that TO signs with another key, which their receivers may reject",
-    fixes: [
-      ["to", commandLine("webhook delete", "NAME")],
-      ["to", commandLine("webhook create", "NAME", { url: "URL", signingKeyFile: "FILE" })],
-    ],
+    summary: "Webhooks that TO lacks, because a linked region is not upgraded",
+    fixes: [["from", "finish the upgrade of this region and of every linked one"]],
   },
   console_url_differs: {
     isWarning: true,
     summary: "Console URLs of FROM that TO does not use in its links",
     fixes: [["to", "restart every node with the console enabled, and URL in console.url"]],
-  },
-  backups_missing: {
-    isWarning: true,
-    summary: "Regions that take no scheduled backups, although FROM does",
-    fixes: [["to", "restart every node with --backup-to DESTINATION, or with a backup section"]],
   },
   sso_missing: {
     isWarning: true,

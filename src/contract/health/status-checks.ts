@@ -100,9 +100,19 @@ const evaluators: Readonly<
   },
   // The leader takes the backups, by its own configuration.
   backups: ({ first, members }) => {
-    const { backup } = members.find((each) => idOf(each) === first.leader)?.status ?? first;
-    const age = `The last verified backup is ${durationOf(backup?.ageSeconds ?? 0)} old`;
-    return [[backupProblem(backup, age)], `${age}.`];
+    const { backup, noBackups } =
+      members.find((each) => idOf(each) === first.leader)?.status ?? first;
+    if (backup?.intervalSeconds === undefined) {
+      const problem = noBackups ? undefined : errorOf("No backups are scheduled.", scheduleAdvice);
+      return [[problem], "No backups are scheduled, because of --no-backups or --dev."];
+    }
+    const unscheduled = members
+      .filter(({ status }) => status && !status.backup?.intervalSeconds && !status.noBackups)
+      .map((each) =>
+        errorOf(`Backups would stop if ${idOf(each)} were the leader.`, scheduleAdvice),
+      );
+    const age = `The last verified backup is ${durationOf(backup.ageSeconds ?? 0)} old`;
+    return [[backupProblem(backup, backup.intervalSeconds, age), ...unscheduled], `${age}.`];
   },
   hold: ({ first }) => [[holdProblem(first)], "The region is not on hold."],
 };
@@ -343,24 +353,18 @@ function heldLevelProblem(
   );
 }
 
-function backupProblem(backup: BackupStatus | undefined, age: string): Problem | undefined {
-  if (backup?.intervalSeconds === undefined) {
-    return warningOf(
-      "No backups are scheduled.",
-      'Start every node with --backup-to, or add a "backup" section. See docs/operate/backup-restore.md.',
-    );
-  }
-  const {
-    failing,
-    lastFailure = "",
-    ageSeconds,
-    intervalSeconds,
-    destination = "the destination",
-  } = backup;
+const scheduleAdvice =
+  'Restart every node with --backup-to, or with --no-backups if the region needs none. In a configuration file, they are "backup" and "noBackups". See docs/operate/backup-restore.md.';
+
+function backupProblem(
+  { failing, lastFailure = "", ageSeconds, destination = "the destination" }: BackupStatus,
+  intervalSeconds: number,
+  age: string,
+): Problem | undefined {
   if (failing === true) {
     return errorOf(
       `The last backup failed: ${withoutPeriod(lastFailure)}.`,
-      `Check that every node can write to ${destination}.`,
+      `Check that ${destination} is mounted or reachable, and that every node can write to it.`,
     );
   }
   if (ageSeconds === undefined) {

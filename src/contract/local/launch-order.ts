@@ -1,4 +1,6 @@
 // What `holdfast server` and the node's process, its child, send each other over their IPC channel.
+import { dirname } from "node:path";
+import { shellQuoted } from "../../base/env-file.ts";
 import type { NextSeal } from "./node-order.ts";
 
 /** A host and the first of four consecutive ports. An IPv6 host has no brackets. */
@@ -8,6 +10,10 @@ export interface HostAndBasePort {
 }
 
 export const defaultBasePort = 7400;
+
+/** The manual and the systemd unit keep the unseal key and the first credentials here. */
+export const usualKeyFolder = "/etc/holdfast/keys";
+export const usualKeyFile = `${usualKeyFolder}/unseal.key`;
 
 /** The flags that `dev`, `init`, `join`, `restore` and `auto` share. Paths are absolute. */
 export interface NodeFlags {
@@ -25,10 +31,45 @@ export interface NodeFlags {
   readonly backupTo?: string | undefined;
   readonly backupEvery?: string | undefined;
   readonly backupKeep?: number | undefined;
+  readonly noBackups?: boolean | undefined;
   readonly auditArchive?: string | undefined;
   readonly logLevel?: string | undefined;
   readonly keyFile?: string | undefined;
   readonly keyProgram?: readonly [string, ...string[]] | undefined;
+  readonly passphraseFile?: string | undefined;
+  readonly passphrase?: true | undefined;
+  readonly shares?: number | undefined;
+  readonly threshold?: number | undefined;
+  readonly adminDir?: string | undefined;
+  /** The node is for a trial, so it may keep its key and credentials in its data directory. */
+  readonly dev?: boolean | undefined;
+}
+
+export function isUnsealedManually({
+  passphrase,
+  passphraseFile,
+  shares,
+}: Pick<NodeFlags, "passphrase" | "passphraseFile" | "shares">): boolean {
+  return (passphrase ?? passphraseFile ?? shares) !== undefined;
+}
+
+/** Returns the folder in which a first start writes admin.env, the join tokens and any shares. */
+export function chooseAdminDir(
+  flags: NodeFlags & Pick<RestoreOrder, "unsealFile" | "newKeys">,
+): string {
+  const { adminDir, dev, dataDir, keyFile, passphraseFile, unsealFile, newKeys } = flags;
+  const key = keyFile ?? passphraseFile ?? (newKeys ? undefined : unsealFile);
+  return adminDir ?? (dev || key === undefined ? dataDir : dirname(key));
+}
+
+/** `holdfast server` sets this variable for its node if, and only if, it was given `--dev`. */
+export function isDev(env: NodeJS.ProcessEnv): boolean {
+  return env["HOLDFAST_DEV"] === "1";
+}
+
+/** Returns a key program and its arguments as the value of `--key-program`. */
+export function joinWords(words: readonly string[]): string {
+  return words.map((word) => (/\s/.test(word) ? shellQuoted(word) : word)).join(" ");
 }
 
 export interface InitOrder extends NodeFlags {
@@ -36,8 +77,8 @@ export interface InitOrder extends NodeFlags {
   /** Always given to `init`. */
   readonly region?: string | undefined;
   readonly account?: string | undefined;
-  /** The operator unseals the region with a passphrase or shares. */
-  readonly isUnsealedManually: boolean;
+  /** The ID of a lost cluster of this region, whose backups are then no reason to refuse. */
+  readonly replaces?: string | undefined;
 }
 
 export interface JoinOrder extends NodeFlags {
@@ -62,8 +103,8 @@ export interface AutoOrder extends NodeFlags {
   readonly kind: "auto";
   readonly region: string;
   readonly account?: string | undefined;
-  readonly isUnsealedManually: boolean;
-  /** The same list on every member. Only the first may found the region. */
+  readonly replaces?: InitOrder["replaces"];
+  /** The same list on every member. */
   readonly members: readonly HostAndBasePort[];
   readonly clusterSecretFile: string;
   /** The platform's name for the zone of this machine. It is empty if the platform has none. */
@@ -78,12 +119,12 @@ export interface AutoOrder extends NodeFlags {
   readonly stopWait: number;
 }
 
+/** For these orders, `holdfast server` writes the node's configuration file. */
+export type ManagedOrder = AutoOrder | InitOrder | JoinOrder | RestoreOrder;
+
 export type LaunchOrder =
-  | AutoOrder
-  | InitOrder
-  | JoinOrder
-  | RestoreOrder
-  | { readonly kind: "run"; readonly config: string };
+  | ManagedOrder
+  | { readonly kind: "run"; readonly config: string; readonly dev?: boolean | undefined };
 
 export type LaunchEvent =
   /** A new region waits for its passphrase or shares to be set. */
@@ -101,6 +142,6 @@ export interface ReadyEvent {
   readonly https: string;
   /** Set if this start created the region or restored it. */
   readonly bootstrap: { readonly user: string; readonly joinTokens: readonly string[] } | undefined;
-  /** The unseal key file, if it is in the node's directory. */
-  readonly keyBesideData: string | undefined;
+  /** Absent if the region has another seal than a key file. */
+  readonly keyFile: string | undefined;
 }

@@ -15,6 +15,7 @@ export type OfflineOrder =
   | MakeAdministratorOrder
   | ForceNewClusterOrder
   | ReinstateOrder
+  | MoveKeysOrder
   | VerifyAuditOrder
   | SearchAuditOrder
   | SummarizeArchiveOrder
@@ -157,6 +158,13 @@ export interface ForceNewClusterOrder {
 export interface ReinstateOrder {
   readonly kind: "reinstate";
   readonly dataDir: string;
+}
+
+/** Both paths are absolute, because the configuration will name the new place of the key. */
+export interface MoveKeysOrder {
+  readonly kind: "move_keys";
+  readonly dataDir: string;
+  readonly to: string;
 }
 
 export interface MakeAdministratorOrder {

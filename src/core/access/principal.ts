@@ -27,6 +27,11 @@ export interface Principal {
   readonly credential?: string | undefined;
   /** For a service token, whose ARN has only a digest: the result of `nameServiceToken`. */
   readonly serviceTokenName?: string | undefined;
+  /**
+   * For a service token: who received its credential, or chose its workload or its sync's
+   * destination. What the token reads counts as known to that person.
+   */
+  readonly setUpBy?: string | undefined;
   /** For a service token that trusts a workload: the claims of the token that it presented. */
   readonly workload?: { readonly issuer: string; readonly subject: string } | undefined;
   /** Set if and only if `kind` is `session`. */
@@ -172,6 +177,8 @@ export interface Session {
 }
 
 export interface SignIn {
+  /** The ID of the token or access key that authenticated the caller. */
+  readonly credential?: string | undefined;
   /** The binding of an identity provider that authenticated the caller. */
   readonly binding?: { readonly provider: string; readonly id: string } | undefined;
   /** The console credentials that the caller presented, and whose revocations list them. */

@@ -41,6 +41,7 @@ export function identityOf({ principal, accessKeyId, invokedBy }: Requester): Us
     signedForRegion: principal.signedFor,
     person: principal.kind === "node" ? undefined : personOf(principal),
     personName: federatedPersonOf(principal)?.name ?? principal.serviceTokenName,
+    setUpBy: principal.setUpBy,
     sessionContext: session && contextOf(session, accountId),
     userName: workload && fittingText(workload.subject),
     identityProvider: workload && oidcProviderArn(accountId, workload.issuer),

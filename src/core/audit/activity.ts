@@ -30,13 +30,15 @@ export interface ActivityFilter {
 const incidental =
   /^(clientRequestToken|.*[vV]ersionId|sessionName|sourceIdentity|filters|secretIdList|maxResults|since|until|policy|.*[eE]ncryptionContext|.*Policy|policyDocument)$/;
 
+type Counted = Activity & { count: number; lastDate: number; firstDate?: number | undefined };
+
 export class ActivityCounter {
   /** The reader notes later records here before it adds a line. */
   readonly superseded: SupersededRecords = new SupersededRecords();
   readonly #filter: ActivityFilter;
   /** What the line of a matching record contains. Most lines then need no parsing. */
   readonly #needle: RegExp;
-  readonly #rows = new Map<string, Activity & { count: number; lastDate: number }>();
+  readonly #rows = new Map<string, Counted>();
   /** About the size of `rows` as JSON. */
   bytes = 0;
 
@@ -66,10 +68,12 @@ export class ActivityCounter {
     const activity = activityOf(event, this.#filter);
     if (activity === undefined || this.superseded.has(event)) return;
     const key = activityKey(activity);
-    const row = this.#rows.get(key) ?? { ...activity, count: 0, lastDate: 0 };
+    const row: Counted = this.#rows.get(key) ?? { ...activity, count: 0, lastDate: 0 };
     if (row.count === 0) this.bytes += key.length + 120;
     row.count += 1;
-    row.lastDate = Math.max(row.lastDate, Date.parse(event.eventTime));
+    const time = Date.parse(event.eventTime);
+    row.lastDate = Math.max(row.lastDate, time);
+    if (row.through !== undefined) row.firstDate = Math.min(row.firstDate ?? time, time);
     this.#rows.set(key, row);
   }
 }
@@ -80,6 +84,12 @@ function activityOf(event: AuditEvent, filter: ActivityFilter): Activity | undef
   if (principal === "" || event.eventTime < (filter.since ?? "")) return undefined;
   const applied = filter.view === "exposure" ? appliedIn(event, filter) : undefined;
   if (applied !== undefined) return applied;
+  if (filter.view === "exposure" && isSetUpBy(identity, filter)) {
+    // Holdfast itself makes a sync's calls, but unlike a rotation it hands the values out.
+    const call = { ...event, userIdentity: { ...identity, invokedBy: undefined } };
+    const seen = readIn(call) ?? writeIn(call);
+    return seen && { ...seen, operation: event.eventName, principal, through: identity.personName };
+  }
   const detail = isBy(identity, principal, filter) ? views[filter.view](event, filter) : undefined;
   if (detail === undefined) return undefined;
   const { operation = event.eventName, target, id, request, isSetting } = detail;
@@ -123,6 +133,15 @@ function isBy(identity: UserIdentity, caller: string, filter: ActivityFilter): b
     return isPerson(identity, person) && (view !== "calls" || starters.length === 0);
   }
   return principal === caller || (view !== "calls" && starters.includes(principal));
+}
+
+/** Whether the caller is a service token or a sync that the filter's person has set up. */
+function isSetUpBy({ setUpBy }: UserIdentity, { principal, person }: ActivityFilter): boolean {
+  if (setUpBy === undefined) return false;
+  if (person === undefined) return setUpBy === principal;
+  // Someone who has no record is named only by their address.
+  const id = setUpBy.includes("#") ? setUpBy : `${person.issuer}#${setUpBy}`;
+  return isPerson({ type: "Unknown", person: id, personName: setUpBy }, person);
 }
 
 function isPerson(

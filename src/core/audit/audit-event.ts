@@ -55,6 +55,8 @@ export interface UserIdentity {
   readonly person?: string | undefined;
   /** The person's name from single sign-on, or a service token's name and folder. */
   readonly personName?: string | undefined;
+  /** For a service token: who received its credential, or chose its workload or destination. */
+  readonly setUpBy?: string | undefined;
   readonly sessionContext?: SessionContext | undefined;
   /** For a `WebIdentityUser` or a trusted workload: the token's subject, and its provider's ARN. */
   readonly userName?: string | undefined;

@@ -7,8 +7,13 @@
 import { folderFields, secretFieldsOf } from "../../contract/audit-search.ts";
 import type { AuditEvent, AuditFields } from "./audit-event.ts";
 
-/** Says whether the owner may see a secret or a folder, given by its name or its ARN. */
-export type IsOwned = (id: string) => boolean;
+/**
+ * Returns the time from which the owner may see the records of a secret or a folder, given by its
+ * name or its ARN. The time is infinite if they may see none.
+ */
+export type OwnedSince = (id: string) => number;
+
+type IsOwned = (id: string) => boolean;
 
 /** The fields in these three lists never name a secret. */
 const plainParameters = [
@@ -24,7 +29,8 @@ const plainData = [
 ];
 
 /** Returns undefined if the record concerns none of the owner's secrets and folders. */
-export function reduceToOwned(event: AuditEvent, isOwned: IsOwned): AuditEvent | undefined {
+export function reduceToOwned(event: AuditEvent, ownedSince: OwnedSince): AuditEvent | undefined {
+  const isOwned = (id: string): boolean => Date.parse(event.eventTime) >= ownedSince(id);
   const { requestParameters, responseElements, additionalEventData } = event;
   const fields = [...secretFieldsOf(event), ...folderFields];
   const named = pickOwned(requestParameters, fields, isOwned);

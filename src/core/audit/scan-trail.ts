@@ -8,7 +8,7 @@ import { SupersededRecords } from "./superseded-records.ts";
 import { ActivityCounter, type ActivityFilter } from "./activity.ts";
 import type { AuditEvent } from "./audit-event.ts";
 import { recordLines } from "./chain.ts";
-import { reduceToOwned, type IsOwned } from "./owned-records.ts";
+import { reduceToOwned, type OwnedSince } from "./owned-records.ts";
 import { expandRecord, mayListSources } from "./source-records.ts";
 import { filesOfNode, parseTrailFileName, trailFileName } from "./trail-files.ts";
 
@@ -52,18 +52,18 @@ const disorderMs = 5_000;
 const newline = 0x0a;
 
 /**
- * With `isOwned`, each record is reduced to the owner's part before the filter sees it. Rejects if
- * the directory or a file cannot be read.
+ * With `ownedSince`, each record is reduced to the owner's part before the filter sees it. Rejects
+ * if the directory or a file cannot be read.
  */
 export async function scanTrail(
   directory: string,
   nodeId: string,
   scan: TrailScan,
-  isOwned?: IsOwned,
+  ownedSince?: OwnedSince,
 ): Promise<ScannedTrail> {
   const { filter, maxScannedBytes, maxMs } = scan;
   const deadline = performance.now() + maxMs;
-  const page = new Page(scan, isOwned);
+  const page = new Page(scan, ownedSince);
   const files = new TrailFiles(directory, nodeId, await readdir(directory), page.superseded);
   const oldest = shifted(filter.since, -disorderMs) ?? "";
   let cursor = scan.from ?? (await files.seek(shifted(filter.until, disorderMs)));
@@ -182,16 +182,16 @@ class Page {
   readonly #subjects: readonly string[];
   readonly #action: string | undefined;
   readonly #from: TrailCursor | undefined;
-  readonly #isOwned: IsOwned | undefined;
+  readonly #ownedSince: OwnedSince | undefined;
   #bytes = 0;
 
-  constructor({ filter, from, maxRecords }: TrailScan, isOwned: IsOwned | undefined) {
+  constructor({ filter, from, maxRecords }: TrailScan, ownedSince: OwnedSince | undefined) {
     const { principal, secret, keyId, secretName, action, outcome = "success" } = filter;
     this.#maxRecords = maxRecords;
     this.#matches = auditMatcher(filter);
     this.#action = action && plainAction(action);
     this.#from = from;
-    this.#isOwned = isOwned;
+    this.#ownedSince = ownedSince;
     this.#needles = asInJson([
       principal,
       secretName,
@@ -228,10 +228,10 @@ class Page {
     }
     try {
       const events = expandRecord(text);
-      const isOwned = this.#isOwned;
-      const isAsStored = events.length === 1 && isOwned === undefined;
+      const ownedSince = this.#ownedSince;
+      const isAsStored = events.length === 1 && ownedSince === undefined;
       return events
-        .flatMap((event) => (isOwned ? (reduceToOwned(event, isOwned) ?? []) : event))
+        .flatMap((event) => (ownedSince ? (reduceToOwned(event, ownedSince) ?? []) : event))
         .filter((event) => this.#matches(event) && !this.superseded.has(event))
         .map((event) => (isAsStored ? text : JSON.stringify(event)))
         .reverse();

@@ -1,6 +1,5 @@
 // The symmetric signature of Standard Webhooks (standardwebhooks.com, "Signature scheme").
 import { createHmac } from "node:crypto";
-import { utf8 } from "../../base/bytes.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { Plaintext } from "../../base/plaintext.ts";
 
@@ -14,12 +13,6 @@ export function generateSigningKey(entropy: Pick<Entropy, "bytes">): string {
 export function isSigningKey(text: string): boolean {
   using key = Plaintext.take(Buffer.from(text.slice(keyPrefix.length), "base64"));
   return key.reveal().length === 32 && generateSigningKey({ bytes: () => key.reveal() }) === text;
-}
-
-/** Lets two regions compare a webhook's keys. It is never stored or shown, and signs nothing. */
-export function signingKeyDigest(signingKey: string, webhook: string): string {
-  using key = Plaintext.take(utf8(signingKey));
-  return createHmac("sha256", key.reveal()).update(`signing-key-digest ${webhook}`).digest("hex");
 }
 
 /** `sentAt`, in epoch milliseconds, is the time of this attempt, not of the event. */

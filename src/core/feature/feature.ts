@@ -14,6 +14,7 @@ import type { Caller } from "../services/authorization/caller.ts";
 import type { Handlers, HandlersFor } from "../services/operation-call.ts";
 import { type StreamName, type OperationName, operations } from "../../contract/operations.ts";
 import type { Checks, Extensions, Hooks, Served } from "../services/extensions.ts";
+import type { DependentFinders } from "../services/dependents.ts";
 import type { StatusResponse } from "../../generated/public-contract.ts";
 import type { NodeHealth } from "../transport/https/monitoring.ts";
 import type { NodeReport } from "../../contract/health/finding.ts";
@@ -39,6 +40,8 @@ export interface NodeParts<Config = object> extends ServiceJobDeps {
   readonly health: RegionHealth;
   readonly clock: Clock;
   readonly log: Log;
+  /** Stops the node. It is only for replicated state that is found to be corrupt. */
+  readonly onFatal: (error: unknown) => void;
   readonly metrics: Pick<NodeMetrics, "countLimit">;
   /** What an earlier feature in the list offers to those that need it. */
   providedBy<Provided>(feature: { start(node: never): { readonly provides?: Provided } }): Provided;
@@ -105,6 +108,8 @@ export interface Feature<Node = never> {
   /** One for each operation and stream that it serves. */
   readonly requirements?: Partial<Extensions["requirements"]>;
   readonly tables?: Readonly<Record<string, StoredTable>>;
+  /** Finds what of its own stops working without a secret. It is empty if nothing does. */
+  readonly dependents: DependentFinders;
   /** Synchronous, so that no job or call runs before every feature has started. */
   readonly start: (node: Node) => Running;
 }
@@ -166,7 +171,8 @@ export function extensionsOf(features: readonly Feature[]): Extensions {
     ...Object.keys(operations).map((name) => [name, unimplemented(name)]),
     ...features.flatMap((each) => Object.entries(each.requirements ?? {})),
   ]) as Extensions["requirements"];
-  return { requirements };
+  const finders = features.flatMap((each) => Object.entries(each.dependents));
+  return { requirements, dependents: Object.fromEntries(finders) };
 }
 
 export function extend(extensions: Extensions, hooks: Hooks = {}): void {

@@ -2,6 +2,7 @@
 import {
   errorOf,
   notChecked,
+  notCheckedYet,
   type StartCheck,
   type Verdict,
   warningOf,
@@ -16,12 +17,16 @@ import { checkExpiries } from "./expiry-check.ts";
 import { ofMembers } from "./member-reports.ts";
 import { RecentExpiries } from "./recent-expiries.ts";
 
-export function createCoreChecks(): Checks<StartCheck | "audit" | "expiry" | "follow-ups"> {
+export function createCoreChecks(): Checks<
+  StartCheck | "key-storage" | "jobs" | "audit" | "expiry" | "follow-ups"
+> {
   const recentExpiries = new RecentExpiries();
   return async (evidence) => ({
     restart: checkRestart(evidence),
     certificates: checkCertificateFiles(evidence),
     unsealing: checkUnsealing(evidence),
+    "key-storage": checkKeyStorage(evidence),
+    jobs: checkJobs(evidence),
     audit: checkAudit(evidence),
     expiry: await checkExpiries(evidence, recentExpiries),
     "follow-ups": await checkFollowUps(evidence),
@@ -42,6 +47,31 @@ function checkCertificateFiles({ reports }: Evidence): Verdict {
 function checkUnsealing({ reports }: Evidence): Verdict {
   const problems = ofMembers(reports, ({ nextStart }) => nextStart.unsealing);
   return [problems, "No member has a key that is out of date, or a key program that fails."];
+}
+
+function checkKeyStorage({ reports }: Evidence): Verdict {
+  const unreported = notCheckedYet("its release does not say where its key is");
+  const problems = ofMembers(reports, ({ keyStorage }) => keyStorage ?? unreported);
+  return [problems, "No member's data directory has an unseal key or an admin.env."];
+}
+
+function checkJobs({ reports }: Evidence): Verdict {
+  const problems = ofMembers(reports, ({ troubledJobs = {} }) =>
+    Object.entries(troubledJobs)
+      .filter(([, trouble]) => trouble)
+      .map(([job, trouble]) =>
+        trouble === "failing"
+          ? errorOf(
+              `The background job "${job}" fails.`,
+              "The node's log shows where. The job is retried, and recovers when the cause is fixed.",
+            )
+          : warningOf(
+              `The background job "${job}" has not finished a run in over an hour.`,
+              "Check for a network mount that does not respond. A restart of the node ends the run.",
+            ),
+      ),
+  );
+  return [problems, "No member has a background job with a fault."];
 }
 
 function checkAudit({ deps, reports }: Evidence): Verdict {

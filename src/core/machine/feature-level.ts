@@ -5,7 +5,7 @@ import type { StateView } from "./state-view.ts";
 import { oldestFeatureLevel, since } from "../../contract/feature-levels.ts";
 
 /** The highest feature level that this release supports. */
-export const ownFeatureLevel = 19;
+export const ownFeatureLevel = 20;
 
 /** The level of the first release, 0.1.0, and of data in which no member has announced one. */
 const firstFeatureLevel = 12;

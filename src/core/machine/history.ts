@@ -6,6 +6,7 @@
 // All of this is part of apply: changing a format or a limit needs a new feature level.
 import { textOf, utf8 } from "../../base/bytes.ts";
 import type { EpochMs } from "../../base/ids.ts";
+import { markIn, plainTag } from "../../contract/sensitive.ts";
 import { isEmptied } from "../secrets/commands/delete-secret.ts";
 import {
   type HistoryEntry,
@@ -264,6 +265,10 @@ function entryOf(view: StateView, transition: Transition, stamp: Stamp): History
     labels: versions.length === 0 && labels.length > 0,
     tags: tagKeys.length > 0,
     policy: hasNewPolicy,
+    unmarked:
+      tagKeys.includes(plainTag) &&
+      markIn(before?.tags) === "true" &&
+      supports(view, "markHistory"),
   };
   const changes =
     before === undefined

@@ -3,7 +3,7 @@ import type { ActionEvent } from "../../generated/record-types.ts";
 import { actionQueue } from "../machine/action-events.ts";
 import type { Command } from "../machine/command.ts";
 import { codecOf } from "../storage/codecs/record-table.ts";
-import { webhookNames } from "./webhook-names.ts";
+import { webhookNames } from "./webhook-records.ts";
 import type { ProposingCall } from "./operation-call.ts";
 import { displayName } from "../access/principal.ts";
 

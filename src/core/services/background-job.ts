@@ -1,5 +1,6 @@
 // The one runner of a node's background work. A job runs one round at a time, and each round says
-// when the next is due.
+// when the next is due. Whatever a round or a task throws stops only that round or task.
+import { backoffMs } from "../../base/backoff.ts";
 import { systemClock, type Clock, type Later } from "../../base/clock.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
@@ -9,13 +10,14 @@ import type { WaitOptions } from "../consensus/raft-group.ts";
 import type { Caller } from "./authorization/caller.ts";
 import type { OperationCall } from "./operation-call.ts";
 import { Rounds } from "../../base/rounds.ts";
+import { isTransient } from "./transient.ts";
 
 export interface JobDeps {
   readonly later: Later;
   /** For the times in the job's status. Default: the system's. */
   readonly clock?: Clock | undefined;
-  /** Called for an error of a round, unless it is a `RefusedError`. */
-  readonly onFatal: (error: unknown) => void;
+  /** Receives each unexpected error, and a `RefusedError` that has lasted for five minutes. */
+  readonly onJobError: (error: unknown, job: string) => void;
   /** The node's list of jobs, which the job joins. */
   readonly jobs?: BackgroundJob[] | undefined;
 }
@@ -78,6 +80,18 @@ export interface JobStatus {
 export const maxIntervalMs = 60_000;
 export const minIntervalMs = 1_000;
 
+/** An expected error counts as a fault of the job once its rounds have failed for this long. */
+const lastingMs = 300_000;
+/** Outside calls have deadlines, so only a dead mount or a bug makes a round take this long. */
+const hungMs = 3_600_000;
+const taskRetry = { firstMs: 2_000, mostMs: 300_000 };
+
+/** The unexpected errors that a task has had in a row. */
+interface TaskFault {
+  readonly count: number;
+  readonly retryAtMs: number;
+}
+
 export class BackgroundJob {
   readonly #deps: JobDeps;
   readonly #spec: JobSpec;
@@ -87,6 +101,10 @@ export class BackgroundJob {
   #watched: unknown;
   #outcome: RoundOutcome | undefined;
   #failures = 0;
+  #firstFailureMs = 0;
+  #hasRoundFault = false;
+  #roundBegunMs: number | undefined;
+  readonly #taskFaults = new Map<string, TaskFault>();
 
   constructor(deps: JobDeps, spec: JobSpec) {
     this.#deps = deps;
@@ -101,6 +119,19 @@ export class BackgroundJob {
 
   get status(): JobStatus {
     return this.#status;
+  }
+
+  /** What `doctor` reports. A failure that a round handles belongs to its feature's own check. */
+  get trouble(): "failing" | "hung" | undefined {
+    this.#forgetEndedFaults();
+    if (!this.mayGoOn()) return undefined;
+    if (this.#hasRoundFault || this.#taskFaults.size > 0) return "failing";
+    const nowMs = this.#clock.monotonicMs();
+    return nowMs - (this.#roundBegunMs ?? nowMs) >= hungMs ? "hung" : undefined;
+  }
+
+  get #clock(): Clock {
+    return this.#deps.clock ?? systemClock;
   }
 
   /** A long round checks this between its steps. */
@@ -137,6 +168,35 @@ export class BackgroundJob {
     this.#rounds.runIn(ms);
   }
 
+  /** Begins a round in this turn of the event loop, unless one is in progress. */
+  runNow(): void {
+    this.#rounds.runNow();
+  }
+
+  /**
+   * Awaits a task that runs beside the rounds, such as the pass of one sync, and never rejects.
+   * After an unexpected error, the job is failing until a task of the same name succeeds.
+   */
+  async guard(task: string, work: Promise<unknown>): Promise<void> {
+    try {
+      await work;
+      this.#taskFaults.delete(task);
+    } catch (error) {
+      this.#noteError(error);
+      if (error instanceof RefusedError) return;
+      this.#forgetEndedFaults();
+      const count = (this.#taskFaults.get(task)?.count ?? 0) + 1;
+      const retryAtMs = this.#clock.monotonicMs() + backoffMs(taskRetry, count, 1);
+      this.#taskFaults.set(task, { count, retryAtMs });
+      this.#deps.onJobError(error, this.#spec.name);
+    }
+  }
+
+  /** Whether a task must not start yet, because it has just had an unexpected error. */
+  isBackingOff(task: string): boolean {
+    return this.#clock.monotonicMs() < (this.#taskFaults.get(task)?.retryAtMs ?? -Infinity);
+  }
+
   /** Resolves when no round is in progress. None starts afterwards. */
   close(): Promise<void> {
     return this.#rounds.close();
@@ -148,27 +208,47 @@ export class BackgroundJob {
   }
 
   async #round(round: JobSpec["round"]): Promise<number> {
+    this.#roundBegunMs = this.#clock.monotonicMs();
     try {
       const nextMs = await round();
       this.#failures = 0;
+      this.#hasRoundFault = false;
       return nextMs;
     } catch (error) {
-      const code = error instanceof RefusedError ? error.refusal.code : "internal_error";
-      // Every node is sealed for a moment when it starts.
-      this.#outcome = code === "node_locked" ? "idle" : { error: code };
-      if (!(error instanceof RefusedError)) this.#deps.onFatal(error);
+      this.#noteError(error);
+      const nowMs = this.#clock.monotonicMs();
+      if (this.#failures === 0) this.#firstFailureMs = nowMs;
+      const isLasting = !isTransient(error) && nowMs - this.#firstFailureMs >= lastingMs;
+      this.#hasRoundFault = isLasting || !(error instanceof RefusedError);
+      if (this.#hasRoundFault) this.#deps.onJobError(error, this.#spec.name);
       this.#failures += 1;
       return Math.min(
         (this.#spec.retryMs ?? maxIntervalMs) * 2 ** (this.#failures - 1),
         this.#spec.maxRetryMs ?? maxIntervalMs,
       );
     } finally {
+      this.#roundBegunMs = undefined;
       this.#recordOutcome();
     }
   }
 
+  #noteError(error: unknown): void {
+    const code = error instanceof RefusedError ? error.refusal.code : "internal_error";
+    // Every node is sealed for a moment when it starts.
+    this.#outcome = code === "node_locked" ? "idle" : { error: code };
+  }
+
+  /** Forgets a task whose retry was due two minutes ago. It has ended, or runs without an error. */
+  #forgetEndedFaults(): void {
+    const beforeMs = this.#clock.monotonicMs() - 2 * maxIntervalMs;
+    for (const [task, { retryAtMs }] of this.#taskFaults) {
+      if (retryAtMs < beforeMs) this.#taskFaults.delete(task);
+    }
+  }
+
   #recordOutcome(): void {
-    const [outcome, now] = [this.#outcome, (this.#deps.clock ?? systemClock).now()];
+    const outcome = this.#outcome;
+    const now = this.#clock.now();
     this.#outcome = undefined;
     if (outcome === "idle") return;
     const last = outcome

@@ -104,12 +104,24 @@ export interface WriteOptions {
   readonly overrideProtection?: boolean;
   /** `rejectBreaks` also covers these lists of folders, which have no definition. */
   readonly plainEnvironments?: readonly { readonly folders?: readonly string[] }[] | undefined;
+  /** Only ChangeSecrets has these two fields. */
+  readonly protectProduction?: boolean | undefined;
+  readonly allowedVariables?: readonly string[] | undefined;
 }
 
 export function writeOptionsIn(request: object): WriteOptions | undefined {
   const fields: WriteOptions = request;
   const rejectBreaks = fields.rejectBreaks === true;
   const overrideProtection = fields.overrideProtection === true;
-  if (!rejectBreaks && !overrideProtection) return undefined;
-  return { rejectBreaks, overrideProtection, plainEnvironments: fields.plainEnvironments };
+  const { plainEnvironments, protectProduction, allowedVariables } = fields;
+  if (!rejectBreaks && !overrideProtection && !protectProduction && !allowedVariables?.length) {
+    return undefined;
+  }
+  return {
+    rejectBreaks,
+    overrideProtection,
+    plainEnvironments,
+    protectProduction,
+    allowedVariables,
+  };
 }

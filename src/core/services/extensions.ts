@@ -9,11 +9,13 @@ import type {
   Permission,
 } from "./requirements.ts";
 import type { FindConditions } from "./conditions.ts";
+import type { Principal } from "../access/principal.ts";
 import type { OperationCall } from "./operation-call.ts";
 import type { Step } from "../machine/change-secrets.ts";
 import type { Reply, Command } from "../machine/command.ts";
 import type { SecretRecord, SecretTarget } from "../secrets/secret.ts";
 import type { VersionChoice } from "../secrets/queries/get-secret-value.ts";
+import type { DependentFinders } from "./dependents.ts";
 import type { ServiceDeps } from "./deps.ts";
 import { owningServiceOf } from "../secrets/owning-service.ts";
 import type { NamedPerson } from "./authorization/persons.ts";
@@ -41,8 +43,7 @@ export interface Hooks {
   readonly environments?: Environments | undefined;
   readonly watchAccess?: WatchAccess;
   readonly findSilenced?: FindSilenced;
-  /** Whether a sync is paused or failing. */
-  readonly isSyncStopped?: (deps: ServiceDeps, sync: Sync) => boolean;
+  readonly syncs?: Syncs;
   readonly applicationKeys?: ApplicationKeys;
   readonly otherRegions?: OtherRegions;
 }
@@ -53,6 +54,7 @@ export interface Extensions extends Hooks {
    * entry throws `operation_unimplemented`.
    */
   readonly requirements: RequirementTable<Served, PendingRequirements>;
+  readonly dependents: DependentFinders;
 }
 
 /**
@@ -145,8 +147,6 @@ export interface SecretKind {
    * undefined if the superuser's secret is gone, so that there can be no value at all.
    */
   absentKeys(call: OperationCall, secret: SecretRecord): readonly string[] | undefined;
-  /** Maps the name of each secret of this kind to the name of its superuser's secret. */
-  listSuperusers(): Promise<ReadonlyMap<string, string>>;
   /**
    * Whether something outside the region still depends on the secret, so that a purge must wait.
    */
@@ -172,6 +172,32 @@ export interface SecretKind {
 export function kindOf(kinds: Hooks["secretKinds"], secret: SecretRecord): SecretKind | undefined {
   const owner = owningServiceOf(secret);
   return kinds?.find(({ owningService }) => owningService === owner);
+}
+
+export interface SyncedVariable {
+  readonly name: string;
+  /** It is undefined if it was not read. */
+  readonly value: string | undefined;
+  /** The stored values from which it is built: its own, and then those to which that refers. */
+  readonly parts: readonly {
+    /** This is the reference as text, such as `shop/prod/db#password`. */
+    readonly id: string;
+    readonly secret: SecretRecord;
+    readonly versionId: string;
+    readonly key: string | undefined;
+    readonly isSetting: boolean;
+    readonly refers: boolean;
+  }[];
+  /** The secrets, or their keys, that it overrides. */
+  readonly overridden: readonly { readonly name: string; readonly key: string | undefined }[];
+}
+
+/** The effect of a batch asks these of each sync that the batch reaches. */
+export interface Syncs {
+  /** Whether the sync is paused or failing. */
+  readonly isStopped: (deps: ServiceDeps, sync: Sync) => boolean;
+  /** Returns a sentence if the sync would stop at an environment with these variables. */
+  readonly findProblem: (sync: Sync, variables: readonly SyncedVariable[]) => string | undefined;
 }
 
 export interface KeyPlan {
@@ -239,18 +265,23 @@ export interface OtherRegions {
  */
 export type WatchAccess = (call: OperationCall, holder: string) => () => Promise<readonly string[]>;
 
-/** A holder has lost some of its access to `prefix`. */
+/** What a holder has lost. An offboarding takes everything, also in a dry run. */
+export type Loss = "nothing" | "access" | "ownership" | "everything";
+
 interface LostAccess {
   readonly prefix: string;
-  readonly wasOwner: boolean;
-  /** Tests a `displayName`. */
-  readonly isHolder: (name: string) => boolean;
+  readonly loss: Loss;
+  readonly isHolder: (principal: Principal) => boolean;
 }
 
 /**
- * A webhook sends with its creator's rights. Returns a warning for each that the loss has stopped.
+ * A webhook sends with its creator's rights. Returns those that the loss stops, each with the
+ * command that deletes it.
  */
-export type FindSilenced = (call: OperationCall, lost: LostAccess) => readonly string[];
+export type FindSilenced = (
+  call: CallerInState,
+  lost: LostAccess,
+) => readonly Readonly<Record<"name" | "command", string>>[];
 
 /**
  * Holdings are what a feature has issued to a caller, such as leased database logins. They can keep
@@ -271,8 +302,6 @@ export interface Holdings {
    * warning must name a secret through `shown`, which hides the names that the caller may not see.
    */
   outlasting?(prefix: string, shown: (secretName: string) => string): Promise<readonly string[]>;
-  /** Returns warnings about the principal's holdings that still work after its credentials end. */
-  outlastingCredentials?(call: OperationCall, principal: string): Promise<readonly string[]>;
 }
 
 /** What one evaluation of the health checks reads. */

@@ -159,6 +159,7 @@ const denials: ReadonlyMap<RefusalCode, boolean> = new Map<RefusalCode, boolean>
   ["access_request_denied", true],
   ["own_proposal", false],
   ["secret_managed", false],
+  ["secret_retired", false],
   ["secret_name_reserved", false],
 ]);
 

@@ -2,7 +2,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { EndSignal } from "../../base/call-end.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { QueryView } from "../machine/state-view.ts";
+import type { IndexPlace, QueryView } from "../machine/state-view.ts";
+import type { IndexName } from "../secrets/queries/index-entries.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 
 /** Secrets read between two turns of the event loop. */
@@ -36,6 +37,21 @@ export async function* sharedSecrets(
     await nextTurn();
     requireWaiting(signal);
   }
+}
+
+/** Yields the secret of each entry of an index whose term begins with `prefix`. */
+export async function* listIndexed(
+  view: QueryView,
+  index: IndexName,
+  prefix = "",
+): AsyncGenerator<SecretRecord> {
+  const range = { index, prefix, direction: "ascending", limit: stride } as const;
+  let after: IndexPlace | undefined;
+  do {
+    const entries = await view.indexed({ ...range, after });
+    yield* entries.flatMap(({ name }) => view.secret(name, "once") ?? []);
+    after = entries[stride - 1];
+  } while (after !== undefined);
 }
 
 function everyName(): boolean {

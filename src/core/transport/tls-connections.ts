@@ -59,7 +59,8 @@ export function tlsOptions(
     ciphers:
       "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256:" +
       "ECDHE+AESGCM:ECDHE+CHACHA20",
-    ecdhCurve: "X25519:P-256:P-384",
+    // The first group resists a quantum computer, so recorded traffic stays unreadable later.
+    ecdhCurve: "X25519MLKEM768:X25519:P-256:P-384",
     ALPNProtocols: [protocol],
     handshakeTimeout: handshakeMs,
   };

@@ -4,12 +4,14 @@
 //
 // The name follows from the content, so an upload never replaces other records, and a node needs no
 // right to read, list or delete.
+import { stat } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { firstLink, lastLink } from "../../core/audit/chain.ts";
 import { durationMs } from "../../base/time-text.ts";
-import { openStore, type ArchiveSettings } from "../backups/api.ts";
+import { parseS3Url } from "../../core/storage/backups/s3-url.ts";
+import { openStore, StoreError, type ArchiveSettings } from "../backups/api.ts";
 import type { Destination } from "./shipper.ts";
 
 export const archiveFolder = "audit-archive";
@@ -58,6 +60,14 @@ export function archive(settings: ArchiveSettings, region: string, chainId: stri
     address: `${settings.endpoint ?? ""} ${to}`,
     everyMs: durationMs(settings.every),
     batchBytes: 4 * 1024 * 1024,
+    requirePresent: async () => {
+      if (parseS3Url(to) !== undefined) return;
+      await stat(to).catch((cause: unknown) => {
+        if ((cause as NodeJS.ErrnoException).code !== "ENOENT") throw cause;
+        const remedy = "Mount it again, or create it if it was removed on purpose";
+        throw new StoreError(`The folder ${to} is missing. ${remedy}`, { cause });
+      });
+    },
     send: async (lines, signal) => {
       const name = segmentName(lines);
       if (name !== undefined) {

@@ -42,6 +42,7 @@ interface AuditFiles extends Pick<ShipperDeps, "trail" | "directory"> {
 
 export const auditShipping = defineFeature({
   name: "audit-shipping",
+  dependents: {},
   needs: [backups],
   start(node: Node) {
     const shippers = startShippers(node);

@@ -11,7 +11,7 @@ export const shippingChecks: Checks<"audit-shipping"> = async ({ deps, reports }
   const lags = ofMembers(reports, ({ auditShipping }) => {
     if (auditShipping.length === 0 && spansSites) return unshipped;
     // A loss cannot be repaired, so it must not hide behind the lag that caused it.
-    return [...auditShipping.map(shippingLoss), ...auditShipping.map(shippingLag)].find(Boolean);
+    return auditShipping.flatMap((each) => shippingLoss(each) ?? shippingLag(each) ?? []);
   });
   const isShipping = [...reports.values()].some((report) => report?.auditShipping.length);
   const allIsWell = `No audit collector or archive is ${isShipping ? "behind" : "configured"}.`;

@@ -24,6 +24,8 @@ export interface Destination {
   /** How long records may collect in the open file. A closed file is shipped immediately. */
   readonly everyMs: number;
   readonly batchBytes: number;
+  /** Throws if the place of the earlier deliveries is gone, and `send` would create it again. */
+  requirePresent?(): Promise<void>;
   /** Delivers the first `bytes` of `lines`, at least one line, or throws. */
   send(lines: Buffer, signal: AbortSignal): Promise<Delivery>;
 }
@@ -138,6 +140,8 @@ export class Shipper {
     while (!signal.aborted) {
       const batch = await readBatch(this.#owner, [from, end], this.#destination.batchBytes);
       if (batch === undefined) return;
+      // Only a delivery moves the cursor beyond the start of a file.
+      if (from.offset > 0) await this.#destination.requirePresent?.();
       await this.#accountForGap(batch);
       const { bytes, isRejected } = await this.#destination.send(batch.lines, signal);
       from = { file: batch.file, offset: batch.offset + bytes };

@@ -10,7 +10,12 @@ import { openStore } from "./open-store.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
 import { failedBackup, backupMetrics, backupStatusOf } from "./backup-status.ts";
 
-interface Node extends NodeParts<{ readonly backup?: BackupSettings | undefined }> {
+interface Settings {
+  readonly dataDir: string;
+  readonly backup?: BackupSettings | undefined;
+}
+
+interface Node extends NodeParts<Settings> {
   /** The settings that a restore applies, for the backup's header. */
   readonly regionSettings: string;
 }
@@ -25,11 +30,12 @@ const outdated = warningOf(
 
 export const backups = defineFeature({
   name: "backups",
+  dependents: {},
   requirements,
   tables: backupTables,
   start(node: Node) {
     const { configuration, raft, clock } = node;
-    const { clusterId, region, nodeId, backup: settings } = configuration;
+    const { clusterId, region, nodeId, dataDir, backup: settings } = configuration;
     const identity = { clusterId, region, nodeId };
     const shared = {
       group: raft,
@@ -43,7 +49,8 @@ export const backups = defineFeature({
     // Its own service, so that a caller who reads a backup slowly cannot delay the schedule.
     const own = new BackupService({ ...shared, authorize: () => undefined });
     const schedule =
-      settings && new ScheduledBackups({ ...node, identity, backups: own, openStore, settings });
+      settings &&
+      new ScheduledBackups({ ...node, identity, dataDir, backups: own, openStore, settings });
     const reported = { configuration, node: raft, clock };
     return {
       streams: { CreateBackup: (caller: Caller) => onRequest.create(caller) },

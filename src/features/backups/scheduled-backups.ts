@@ -44,11 +44,13 @@ import type { BackupSettings } from "./settings.ts";
 import { putFollowUp } from "../../core/services/follow-ups.ts";
 import { withoutPeriod } from "../../contract/health/finding.ts";
 import { scheduleId, scheduleOf } from "./backup-status.ts";
+import { parseS3Url } from "../../core/storage/backups/s3-url.ts";
+import { UsedFolder } from "./used-folder.ts";
 
 interface ScheduledBackupsDeps extends ServiceJobDeps {
   readonly settings: BackupSettings;
   readonly identity: NodeIdentity;
-
+  readonly dataDir: string;
   /** Makes a backup for the node itself. */
   readonly backups: Pick<BackupService, "create">;
   readonly openStore: (settings: BackupSettings, signal: AbortSignal) => Promise<BackupStore>;
@@ -87,6 +89,10 @@ const closeTimeoutMs = 3_000;
 export class ScheduledBackups {
   readonly #deps: ScheduledBackupsDeps;
   readonly #job: BackgroundJob;
+  /** A bucket has none, because a missing bucket fails by itself. */
+  readonly #folder: UsedFolder | undefined;
+  /** The newest verified backup when this node last looked at its folder. */
+  #lookedFor: string | undefined;
   /** Aborts the attempt in progress when this node stops leading. */
   #attempt: AbortController | undefined;
   #listAtMs = 0;
@@ -96,7 +102,11 @@ export class ScheduledBackups {
   readonly #waiting: (() => void)[] = [];
 
   constructor(deps: ScheduledBackupsDeps) {
+    const { settings, identity, dataDir } = deps;
     this.#deps = deps;
+    this.#folder = parseS3Url(settings.to)
+      ? undefined
+      : new UsedFolder(settings.to, identity, dataDir);
     this.#job = new BackgroundJob(deps, {
       name: "backups",
       conditions: onLeader(deps.services),
@@ -116,6 +126,11 @@ export class ScheduledBackups {
       this.#reading = undefined;
     }
     this.#job.poll();
+    if (this.#folder?.isNoted !== false) return;
+    // A follower looks too, or it would take a lost share for a new folder once it leads.
+    const location = this.#schedule().verified?.location;
+    if (location !== this.#lookedFor) void this.#folder.look();
+    this.#lookedFor = location;
   }
 
   /** Reads the newest backup now, and replaces it if it is damaged. Waits only for a moment. */
@@ -128,6 +143,9 @@ export class ScheduledBackups {
     const isRested = services.clock.monotonicMs() - endedAtMs >= 10 * tookMs;
     if (isRested && verified.sizeBytes <= maxRecheckedBytes) this.#reading = undefined;
     else if (!failure?.consecutive) this.#listAtMs = 0;
+    // An operator who has just mounted the destination again must not wait for the next listing.
+    const failedMsAgo = services.clock.now() - (failure?.at ?? 0);
+    if (this.#wasUnreachable && failedMsAgo >= retry.firstMs) this.#listAtMs = 0;
     this.#job.wake(0);
     let cancel = (): void => undefined;
     await new Promise<void>((resolve) => {
@@ -266,12 +284,14 @@ export class ScheduledBackups {
     const { signal } = (this.#attempt = new AbortController());
     let step = `Cannot store a verified backup in ${settings.to}`;
     try {
+      await this.#folder?.requirePresent(jobCall(this.#deps));
       const store = await openStore(settings, signal);
       const backup = (await this.#adoptPending(store, signal)) ?? (await this.#take(store, signal));
       // Retention, and a restore from a directory or prefix, see only what a listing shows.
       if (!(await store.list()).includes(backup.name)) {
         throw new StoreError(`${backup.name} is stored, but a listing does not show it`);
       }
+      await this.#folder?.look();
       await this.#recordSuccess(store.locationOf(backup.name), backup);
       step = `The backup is verified, but older ones cannot be removed from ${settings.to}`;
       await this.#prune(store, backup.name, () => settings.keep);

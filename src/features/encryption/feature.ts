@@ -15,6 +15,7 @@ import { VersionJob, type VersionJobDeps } from "./version-job.ts";
 
 export const encryption = defineFeature({
   name: "encryption",
+  dependents: {},
   needs: [grants],
   calls: ["otherRegions"],
   requirements: encryptionRequirements,
@@ -34,8 +35,8 @@ export interface RunningEncryption extends Running {
 }
 
 export function startEncryption(deps: KeyUsesDeps & VersionJobDeps): RunningEncryption {
-  const uses = new KeyUses(deps);
   const job = new VersionJob(deps);
+  const uses = new KeyUses(deps, job);
   return {
     handlers: {
       ...dataHandlers(uses),

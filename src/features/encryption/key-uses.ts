@@ -3,10 +3,10 @@
 // The first use is committed before its ciphertext is returned. So a key without that record has
 // encrypted nothing, and `key delete` can rely on that. Later days are reported in the background.
 import { LruCache } from "../../base/lru-cache.ts";
-import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { identifyKey, mayDo } from "../../core/keys/key-states.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
-import type { ServiceJobDeps } from "../../core/services/background-job.ts";
+import type { BackgroundJob, ServiceJobDeps } from "../../core/services/background-job.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import { keySearch } from "../../core/services/keys/find-key.ts";
@@ -52,12 +52,15 @@ const repeatMs = 60_000;
 
 export class KeyUses {
   readonly #deps: KeyUsesDeps;
+  readonly #job: BackgroundJob;
   readonly #pending = new Map<string, Promise<unknown>>();
   /** Has the time of each key's last report in the background, on the monotonic clock. */
   readonly #reportedMs = new LruCache<string, number>(10_000);
 
-  constructor(deps: KeyUsesDeps) {
+  /** The reports in the background count as tasks of `job`. */
+  constructor(deps: KeyUsesDeps, job: BackgroundJob) {
     this.#deps = deps;
+    this.#job = job;
   }
 
   /**
@@ -70,14 +73,11 @@ export class KeyUses {
   }
 
   noteInBackground({ key, application }: FoundKey): void {
-    const { services, onFatal } = this.#deps;
-    const { clock } = services;
+    const { clock } = this.#deps.services;
     if ((application.usedAt ?? -1) >= startOfDay(clock.now())) return;
     if (clock.monotonicMs() < (this.#reportedMs.get(key.id) ?? -Infinity) + repeatMs) return;
     this.#reportedMs.set(key.id, clock.monotonicMs());
-    this.#report(key.id).catch((error: unknown) => {
-      if (!(error instanceof RefusedError)) onFatal(error);
-    });
+    void this.#job.guard(key.id, this.#report(key.id));
   }
 
   /** Resolves when no report is in progress. */

@@ -27,6 +27,7 @@ import { plannedValue, tryStep } from "../../core/services/secrets/batch-steps.t
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { findDefinition, readDefinition } from "./definitions.ts";
+import { isProduction } from "./shared/stages.ts";
 import { takeSnapshotOfIncluded } from "./snapshot.ts";
 import { Sources } from "./sources.ts";
 import type { Reply } from "../../core/machine/command.ts";
@@ -65,8 +66,15 @@ export const planAcceptance: Environments["acceptanceOf"] = async (
   }
   await authorizeAdditions(call, after, definition, previous);
   const sources = [...definition.include, ...definition.uses];
-  return { kind: "accept_definition", name, arn, definition: { versionId, sources } };
+  // A restore writes no value, and brings the environment back with the protection that it had.
+  const isNew = previous === undefined && newValue !== undefined;
+  const accepted = { versionId, sources, ...(isNew && protectionOfNew(call, folder)) };
+  return { kind: "accept_definition", name, arn, definition: accepted };
 };
+
+function protectionOfNew({ deps }: OperationCall, folder: string): { isProtected?: true } {
+  return deps.writeOptions?.protectProduction && isProduction(folder) ? { isProtected: true } : {};
+}
 
 /** Throws a denial unless the caller may add each entry that the previous definition lacks. */
 async function authorizeAdditions(

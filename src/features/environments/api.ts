@@ -3,7 +3,6 @@ export { checkBatch } from "./check-batch.ts";
 export {
   decryptVersion,
   findDefinition,
-  indexedDefinitions,
   listDefinedFolders,
   maySeeDefinition,
   noteEnvironmentRead,
@@ -12,9 +11,10 @@ export {
   toReadEnvironment,
   toSeeDefinition,
 } from "./definitions.ts";
+export { SourceAccess } from "./source-access.ts";
+export { isOfPresentEnvironment } from "./reached-syncs.ts";
 export { computeEffect, type Effect, type EffectOptions } from "./effect.ts";
 export { findLogins, findAddressMismatches, type FolderLogin } from "./logins.ts";
-export { traceChain } from "./graph.ts";
 export { findNeeds } from "./needs.ts";
 export { Outline } from "./outline.ts";
 export {
@@ -55,6 +55,7 @@ export {
   type VariableOrigin,
 } from "./shared/variables.ts";
 export { oldPasswordWarning } from "./shared/visible-syncs.ts";
-export { ownFolder, type Snapshot, type Target } from "./snapshot.ts";
+export { ownFolder, takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
 export { isDescribable, findVersionId, SourceCache, Sources, type Version } from "./sources.ts";
-export { deriveVersion } from "./version.ts";
+export { deriveVersion, findLastPurge } from "./version.ts";
+export { listSyncedVariables } from "./synced-variables.ts";

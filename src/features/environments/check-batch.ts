@@ -2,7 +2,7 @@
 // `shop/prod/URL` refers to it. An error names the environments that the caller may see, and counts
 // the others.
 import { maxNamedProblems, type Problem } from "./problems.ts";
-import { type Break, type Unreadable, findBreaks, isProtectedIn, listProblems } from "./breaks.ts";
+import { type Outcome, type Unreadable, Judgement, listProblems } from "./outcomes.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { PlannedBatch, type Reached } from "./planned-batch.ts";
 import type { PlannedSecret } from "../../core/services/extensions.ts";
@@ -13,7 +13,11 @@ import { maySeeDefinition } from "./definitions.ts";
 import { recordQuoted } from "./quoted-values.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { unlessEmpty } from "../../base/unless-empty.ts";
-import { hiddenLoss } from "./shared/effect.ts";
+import type { Comparison } from "./comparison.ts";
+import { keepsNeeds } from "./plain-writes.ts";
+import { nameReaders } from "./lock-outs.ts";
+import { isShared } from "./needs.ts";
+import { hiddenLoss } from "./shared/effect-hazards.ts";
 import type { PlannedWrite } from "./write-steps.ts";
 
 type Planned = ReadonlyMap<string, PlannedSecret>;
@@ -35,7 +39,8 @@ export async function checkBatch(
 ): Promise<number> {
   const batch = new PlannedBatch(call, planned);
   const reached = await batch.findReached(folderLists);
-  const { breaks, unchecked } = await findBreaks(batch, reached, unreadable);
+  const judgement = new Judgement(batch, reached);
+  const breaks = await judgement.findBreaks(unreadable);
   const unresolved = breaks.filter(({ read }) => read.length > 0);
   // The author of a proposal cannot override protection, and so gets the ordinary error.
   const stopped = unresolved.filter(({ isProtected }) => isProtected && unreadable === "peek");
@@ -45,7 +50,7 @@ export async function checkBatch(
     unresolved.filter((each) => !stopped.includes(each)),
     ({ read }) => read,
   );
-  return unchecked.length + reached.hiddenLists;
+  return judgement.outcomes.filter(({ isLate }) => isLate).length + reached.hiddenLists;
 }
 
 /**
@@ -72,37 +77,17 @@ export async function checkPlannedWrite(
   }
   const batch = new PlannedBatch(call, secrets, keyWrites);
   const lists = plainEnvironments.map((each) => each.folders ?? []);
-  const all = checksAll ? await batch.findReached(lists) : { targets: [], hidden: [] };
-  // Only `folders` has the environments that the write reaches through a leased login's superuser.
-  const found = new Set([...all.targets, ...all.hidden]);
-  const further = splitByVisibility(
-    call,
-    folders.filter((each) => !found.has(each)),
-  );
-  const reached = {
-    targets: [...all.targets, ...further.targets],
-    hidden: [...all.hidden, ...further.hidden],
-  };
-  const { breaks, unchecked, lateCount, isProtectionUnchecked } = await findBreaks(batch, reached);
+  const others = checksAll ? await batch.findReached(lists) : undefined;
+  const judgement = new Judgement(batch, joinReached(call, folders, others));
+  const breaks = await judgement.findBreaks();
   const stopped = breaks.filter(({ isProtected }) => isProtected);
-  const late = unchecked.filter((each) => isProtectedIn(batch.before, each));
+  const late = judgement.outcomes.filter(({ isLate, isProtected }) => isLate && isProtected);
   if (!overrideProtection) rejectProtected(call, stopped, late.length);
-  if (checksAll) {
-    throwIfBroken(
-      call,
-      breaks.filter(({ isProtected }) => !isProtected),
-      listProblems,
-    );
-    if (lateCount > 0) {
-      const problem = `${formatCount(lateCount, "environment")} could not be checked before the deadline.`;
-      throw refuseCall("environments_broken", { problems: [problem], count: 0 });
-    }
-  }
+  if (checksAll) await rejectUnprotected(call, judgement, breaks);
+  const { isProtectionUnchecked } = judgement;
   if (stopped.length === 0 && !isProtectionUnchecked) return undefined;
   return {
-    overriddenEnvironments: unlessEmpty(
-      [...stopped.map(({ target }) => target), ...late].map(String),
-    ),
+    overriddenEnvironments: unlessEmpty([...stopped, ...late].map(({ target }) => String(target))),
     isProtectionUnchecked: isProtectionUnchecked || undefined,
   };
 }
@@ -118,30 +103,69 @@ export async function checkExemptWrite(
   folders: readonly string[],
 ): Promise<undefined> {
   const batch = new PlannedBatch(call, secrets, keyWrites);
-  const reached = splitByVisibility(call, folders.slice(0, maxProtectedReached));
-  const { breaks, isProtectionUnchecked } = await findBreaks(batch, reached);
-  const lockOutsOf = ({ protection }: Break) => protection.filter(({ isLockOut }) => isLockOut);
+  const judgement = new Judgement(batch, joinReached(call, folders.slice(0, maxProtectedReached)));
+  const breaks = await judgement.findBreaks();
+  const lockOutsOf = ({ protection }: Outcome) => protection.filter(({ isLockOut }) => isLockOut);
   throwIfBroken(call, breaks, lockOutsOf, { isLockOut: true });
-  if (isProtectionUnchecked) {
+  if (judgement.isProtectionUnchecked) {
     const problem = "The readers of a protected environment cannot be checked now.";
     throw refuseCall("environments_broken", { problems: [problem], count: 0 });
   }
 }
 
-function splitByVisibility(
+/** Only `folders` has the environments that a write reaches through a leased login's superuser. */
+function joinReached(
   call: OperationCall,
   folders: readonly string[],
+  others?: Reached,
 ): Pick<Reached, "targets" | "hidden"> {
-  const targets: string[] = [];
-  const hidden: string[] = [];
-  for (const each of folders) (maySeeDefinition(call, each) ? targets : hidden).push(each);
-  return { targets, hidden };
+  const targets = new Set(others?.targets);
+  const hidden = new Set(others?.hidden);
+  for (const each of folders) (maySeeDefinition(call, each) ? targets : hidden).add(each);
+  return { targets: [...targets], hidden: [...hidden] };
+}
+
+/** Rejects the breaks and the lock-outs that the effect of a dry run would have reported. */
+async function rejectUnprotected(
+  call: OperationCall,
+  judgement: Judgement,
+  breaks: readonly Outcome[],
+): Promise<void> {
+  const isUnprotected = ({ isProtected }: Outcome): boolean => !isProtected;
+  throwIfBroken(call, breaks.filter(isUnprotected), listProblems);
+  const lateCount = judgement.outcomes.filter(({ isLate }) => isLate).length;
+  if (lateCount > 0) {
+    const problem = `${formatCount(lateCount, "environment")} could not be checked before the deadline.`;
+    throw refuseCall("environments_broken", { problems: [problem], count: 0 });
+  }
+  if (keepsNeeds(judgement.batch)) return;
+  for (const outcome of judgement.selectDetailed().filter(isUnprotected)) {
+    const comparison = judgement.isLate() ? undefined : await judgement.compare(outcome);
+    const problems = comparison ? describeLockOuts(call, comparison) : [];
+    throwIfBroken(call, [outcome], () => problems, { isLockOut: true });
+  }
+}
+
+/** Of a reader whom the caller may not see, an effect tells only if a new source is not shared. */
+function describeLockOuts(call: OperationCall, comparison: Comparison): readonly Problem[] {
+  const { lockOuts, newSources, after, quoted } = comparison;
+  const known = lockOuts.filter(
+    ({ isHidden, source }) =>
+      !isHidden || (newSources.includes(source) && !isShared(call, after.home, source)),
+  );
+  return Array.from(
+    Map.groupBy(known, ({ source }) => source),
+    ([source, readers]) => {
+      const named = readers.filter(({ isHidden }) => !isHidden);
+      return { message: `${nameReaders(named)} could not read ${source}`, quoted };
+    },
+  );
 }
 
 function throwIfBroken(
   call: OperationCall,
-  all: readonly Break[],
-  select: (broken: Break) => readonly Problem[],
+  all: readonly Outcome[],
+  select: (broken: Outcome) => readonly Problem[],
   facts: { readonly isLockOut?: true } = {},
 ): void {
   const breaks = all.filter((each) => select(each).length > 0);
@@ -158,7 +182,7 @@ function throwIfBroken(
 
 function rejectProtected(
   call: OperationCall,
-  stopped: readonly Break[],
+  stopped: readonly Outcome[],
   uncheckedCount: number,
 ): void {
   const named = nameProblems(call, stopped, listProblems);
@@ -185,8 +209,8 @@ function rejectProtected(
 /** Selects a few problems of the visible environments for an error, and audits what they quote. */
 function nameProblems(
   call: OperationCall,
-  breaks: readonly Break[],
-  select: (broken: Break) => readonly Problem[],
+  breaks: readonly Outcome[],
+  select: (broken: Outcome) => readonly Problem[],
 ): readonly {
   readonly where: string;
   readonly messages: readonly string[];

@@ -1,4 +1,4 @@
-// Computes the effect of a batch: what it would change in each environment that it reaches. For
+// Reports the effect of a batch: what it would change in each environment that it reaches. For
 // example, a dry run that writes `shared/HOST` reports that HOST and URL change in `shop/prod/`.
 //
 // The effect gives three guarantees:
@@ -13,19 +13,21 @@ import type { PlannedSecret } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { LeftoverSearch } from "./leftovers.ts";
 import { findAddressMismatches, type AddressMismatch } from "./logins.ts";
-import { Outline } from "./outline.ts";
+import type { Outline } from "./outline.ts";
 import { PlannedBatch } from "./planned-batch.ts";
-import { isProblem } from "./problems.ts";
 import type { Link } from "./resolution.ts";
 import { foldersNamedBy, ownFolder, type Target } from "./snapshot.ts";
 import { compareVariables } from "./variable-effects.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { type Author, recordQuoted } from "./quoted-values.ts";
-import { type Break, type Unreadable, findBreaks, isProtectedIn, listProblems } from "./breaks.ts";
-import { ReaderEffects } from "./reader-effects.ts";
-import { findOpeningShares, findUnusedShares } from "./share-effects.ts";
+import { type Outcome, type Unreadable, isBroken, Judgement, listProblems } from "./outcomes.ts";
+import type { Comparison } from "./comparison.ts";
+import { isShared } from "./needs.ts";
+import { without } from "../../base/objects.ts";
+import { findAccessEffects } from "./access-effects.ts";
 import { areExempt } from "./write-steps.ts";
-import { countHiddenCrossings, findReachedSyncs } from "./reached-syncs.ts";
+import { countHiddenSyncs, findReachedSyncs } from "./reached-syncs.ts";
+import { findStrandedLogins } from "./stranded-logins.ts";
 
 export type Effect = NonNullable<ResponseOf<"ChangeSecrets">["effect"]>;
 
@@ -39,93 +41,81 @@ export interface EffectOptions {
 }
 
 type EnvironmentEffect = NonNullable<Effect["environments"]>[number];
+type VariableEffect = NonNullable<EnvironmentEffect["variables"]>[number];
 
 /** These limits are documented in docs/reference/limits.md. */
-const limits = { environments: 200, variables: 200, problems: 5, bytes: 1024 * 1024 };
+const limits = { variables: 200, problems: 5, lockOuts: 1_000, bytes: 1024 * 1024 };
 
 export async function computeEffect(
   call: OperationCall,
   planned: ReadonlyMap<string, PlannedSecret>,
   { lists, unreadable = "peek", author = "caller" }: EffectOptions,
 ): Promise<Effect> {
-  const { clock } = call.deps;
   const batch = new PlannedBatch(call, planned);
   const reached = await batch.findReached(lists);
+  const judgement = new Judgement(batch, reached);
   const steps = [...planned.values()].flatMap((each) => each.steps);
-  const { breaks, unchecked } = areExempt(call.deps.group.view, steps)
-    ? { breaks: [], unchecked: [] }
-    : await findBreaks(batch, reached, unreadable);
+  if (!areExempt(call.deps.group.view, steps)) await judgement.findBreaks(unreadable);
 
-  const readers = new ReaderEffects(batch);
   const search = new LeftoverSearch(call);
-  const unlisted = new Map(breaks.map((each) => [each.target, each]));
+  // An environment stays unlisted until it has been checked and its findings fit the response.
+  const unlisted = new Set(judgement.outcomes);
   const environments: EnvironmentEffect[] = [];
   const quoted: Link[] = [];
   let bytes = 0;
-  let unevaluatedCount = 0;
-  // An environment counts as omitted until it has been checked and its findings fit the response.
-  let omitted = reached.targets.length;
-  for (const target of selectTargets(reached.targets, breaks, unchecked)) {
-    const broken = unlisted.get(target);
-    const isLate = clock.monotonicMs() > batch.untilMs;
-    const comparison = isLate ? undefined : await tryToCompare(batch, target, readers);
-    if (!comparison && !broken) {
-      if (!isLate) unevaluatedCount += 1;
+  let unchecked = judgement.outcomes.filter(({ isLate }) => isLate).length;
+  let late = unchecked;
+  for (const outcome of judgement.selectDetailed()) {
+    const isLate = judgement.isLate();
+    late += Number(isLate);
+    const comparison = isLate ? undefined : await judgement.compare(outcome);
+    if (!comparison && !isBroken(outcome)) {
+      if (!isLate) unchecked += 1;
       continue;
     }
-    const problems = describeBreak(broken);
+    const { target, isProtected } = outcome;
+    const changes = comparison && (await describeChanges(batch, target, comparison));
+    const problems = describeProblems(outcome);
     const definition = classifyDefinitionChange(batch, target);
-    const shares = await findAffectedShares(call, planned, target, definition);
-    const leftovers = definition === "created" ? await search.find(String(target)) : [];
-    const findings = { ...comparison?.findings, ...problems.findings, ...shares, leftovers };
+    const access = await findAccessEffects(call, planned, { target, definition }, search);
+    const findings = { ...changes?.findings, ...problems.findings, ...access };
     bytes += Buffer.byteLength(JSON.stringify(findings));
     if (bytes > limits.bytes) break;
-    omitted -= 1;
-    unlisted.delete(target);
+    unlisted.delete(outcome);
 
     // Deleting a definition ends the environment for AWS clients, even if no variable changes.
     if (!hasAnyFinding(findings) && definition !== "deleted") continue;
-    const isProtected = isProtectedIn(batch.before, target) || undefined;
-    environments.push({ folders: foldersNamedBy(target), definition, isProtected, ...findings });
-    quoted.push(...(comparison?.quoted ?? []), ...problems.quoted);
+    const folders = foldersNamedBy(target);
+    environments.push({ folders, definition, isProtected: isProtected || undefined, ...findings });
+    quoted.push(...(changes?.quoted ?? []), ...problems.quoted);
   }
   recordQuoted(call, quoted, author);
-  const crossings = await countHiddenCrossings(batch, [...reached.targets, ...reached.hidden]);
+  const { problems: stranded, folders: users } = await findStrandedLogins(call, planned);
+  const hiddenSyncs = await countHiddenSyncs(batch, [...reached.targets, ...reached.hidden]);
   return {
     environments,
     hiddenEnvironments: reached.hidden.length + reached.hiddenLists,
-    omittedEnvironments: omitted,
-    uncheckedEnvironments: unchecked.length + unevaluatedCount,
-    ...(crossings > 0 && { hiddenSyncCrossings: crossings }),
-    ...(unreadable === "peek" && countUnlisted([...unlisted.values()])),
+    omittedEnvironments: [...unlisted].filter(({ isHidden }) => !isHidden).length,
+    uncheckedEnvironments: unchecked,
+    ...(late > 0 && { lateEnvironments: late }),
+    ...hiddenSyncs,
+    ...countHeirs(environments, judgement.outcomes),
+    ...(stranded.length > 0 && {
+      strandedLogins: stranded.join(" "),
+      strandsProtected: users.length > 0,
+    }),
+    ...(unreadable === "peek" && countUnlisted([...unlisted].filter(isBroken))),
   };
 }
 
-async function findAffectedShares(
-  call: OperationCall,
-  planned: ReadonlyMap<string, PlannedSecret>,
-  target: Target,
-  change: EnvironmentEffect["definition"],
-): Promise<Pick<EnvironmentEffect, "openingShares" | "unusedShares">> {
-  if (typeof target !== "string" || change === undefined) return {};
-  return change === "created"
-    ? { openingShares: await findOpeningShares(call, target) }
-    : { unusedShares: await findUnusedShares(call, planned, target) };
+/** A hidden environment is not compared, so it may inherit any loss of a listed one. */
+function countHeirs(listed: readonly EnvironmentEffect[], all: readonly Outcome[]): Effect {
+  const hasLoss = listed.some(({ variables = [] }) => variables.some(({ loses }) => loses));
+  const count = all.filter(({ isHidden, isProtected }) => isHidden && isProtected).length;
+  return hasLoss && count > 0 ? { hiddenProtectedHeirs: count } : {};
 }
 
-/** Selects the environments to describe. If there are too many, the broken ones take precedence. */
-function selectTargets(
-  targets: readonly Target[],
-  breaks: readonly Break[],
-  unchecked: readonly Target[],
-): readonly Target[] {
-  const broken = breaks.filter(({ isHidden }) => !isHidden).map(({ target }) => target);
-  const selected = new Set([...broken, ...targets]);
-  for (const each of unchecked) selected.delete(each);
-  return [...selected].slice(0, limits.environments);
-}
-
-function countUnlisted(breaks: readonly Break[]): Effect {
+function countUnlisted(breaks: readonly Outcome[]): Effect {
   const hidden = breaks.filter(({ isHidden }) => isHidden);
   return {
     hiddenBreaks: hidden.filter(({ read }) => read.length > 0).length,
@@ -134,8 +124,7 @@ function countUnlisted(breaks: readonly Break[]): Effect {
   };
 }
 
-function describeBreak(broken: Break | undefined) {
-  const all = broken ?? { read: [], run: [], protection: [] };
+function describeProblems(all: Outcome) {
   const read = all.read.slice(0, limits.problems);
   const run = all.run.slice(0, limits.problems);
   const protection = all.protection.slice(0, limits.problems);
@@ -151,14 +140,6 @@ function describeBreak(broken: Break | undefined) {
   };
 }
 
-/** Returns undefined if the environment fails as a whole, for example because it is too large. */
-function tryToCompare(batch: PlannedBatch, target: Target, readers: ReaderEffects) {
-  return compareStates(batch, target, readers).catch((error: unknown) => {
-    if (!isProblem(error)) throw error;
-    return undefined;
-  });
-}
-
 /** Returns whether any field is a list with entries, a count above zero, or true. */
 function hasAnyFinding(findings: object): boolean {
   return Object.values(findings).some((each) =>
@@ -167,31 +148,45 @@ function hasAnyFinding(findings: object): boolean {
 }
 
 /**
- * Compares one environment before and after the batch. In the result, `findings` has fields of the
- * response, and `quoted` has the values of which those fields reveal a part.
+ * In the result, `findings` has fields of the response, and `quoted` has the values of which those
+ * fields reveal a part.
  */
-async function compareStates(batch: PlannedBatch, target: Target, readers: ReaderEffects) {
-  const before = await Outline.build(batch.before, target);
-  const after = await Outline.build(batch.after, target);
+async function describeChanges(batch: PlannedBatch, target: Target, comparison: Comparison) {
+  const { before, after, lockOuts, newSources, isComplete } = comparison;
+  const named = lockOuts.filter(({ isHidden }) => !isHidden);
   const { reports, hidden, unchecked } = compareVariables(before, after);
-  const listed = reports.slice(0, limits.variables);
-  const { quoted: quotedBySources, ...findingsOnReaders } = await readers.find(before, after);
+  // The limit must not hide a hazard, so the harmless variables are the first to be left out.
+  const { harmful = [], harmless = [] } = Object.groupBy(reports, ({ effect }) =>
+    isHarmful(effect) ? "harmful" : "harmless",
+  );
+  const kept = new Set([...harmful, ...harmless].slice(0, limits.variables));
+  const listed = reports.filter((each) => kept.has(each));
   const moves = findNewlyMovedDatabases(before, after).slice(0, limits.problems);
   const changed = reports.map(({ effect }) => effect);
   // A sync writes nothing once its environment has no definition.
   const isSynced = typeof target === "string" && batch.after.has(target);
   const quotedByVariables = [...listed, ...moves].flatMap((each) => each.quoted);
   return {
-    quoted: [...quotedBySources, ...quotedByVariables],
+    quoted: [...comparison.quoted, ...quotedByVariables],
     findings: {
       variables: listed.map(({ effect }) => effect),
       omittedVariables: hidden + reports.length - listed.length,
       uncheckedValues: unchecked,
       movedDatabases: moves.map(({ sentence }) => sentence),
-      syncs: isSynced ? await findReachedSyncs(batch.before.call, target, changed) : [],
-      ...findingsOnReaders,
+      syncs: isSynced ? await findReachedSyncs(comparison, changed) : [],
+      newSources: newSources.map((source) => ({
+        source,
+        isShared: isShared(batch.before.call, after.home, source),
+      })),
+      lockedOut: named.slice(0, limits.lockOuts).map((each) => without(each, "isHidden")),
+      omittedLockOuts: Math.max(0, named.length - limits.lockOuts),
+      hasUncheckedReaders: !isComplete || named.length < lockOuts.length,
     },
   };
+}
+
+function isHarmful({ loses, cut = [], deletedInherited }: VariableEffect): boolean {
+  return (loses ?? deletedInherited) !== undefined || cut.some(({ isRotated }) => isRotated);
 }
 
 function findNewlyMovedDatabases(before: Outline, after: Outline): readonly AddressMismatch[] {

@@ -5,6 +5,7 @@ import { onListing } from "../../core/services/requirements.ts";
 import { grants } from "../grants/feature.ts";
 import { planAcceptance } from "./accept-definitions.ts";
 import { describeAsSecret, readAsSecret } from "./as-secret.ts";
+import { findDependentEnvironments } from "./dependents.ts";
 import { getEnvironment, toGetEnvironment } from "./get-environment.ts";
 import { listEnvironments } from "./list-environments.ts";
 import { findNeeds } from "./needs.ts";
@@ -15,8 +16,9 @@ import { setEnvironmentProtection, toSetProtection } from "./set-protection.ts";
 
 export const environments = defineFeature({
   name: "environments",
+  dependents: { environment: findDependentEnvironments },
   needs: [grants],
-  calls: ["isSyncStopped", "secretKinds"],
+  calls: ["syncs", "secretKinds"],
   requirements: {
     GetEnvironment: toGetEnvironment,
     ListEnvironments: onListing,

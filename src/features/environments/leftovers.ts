@@ -49,6 +49,7 @@ export class LeftoverSearch {
       ...this.#describe(environment, [...onFolder(environment), ...onSecrets]),
       hasDeletedSecrets: await this.#hasDeletedSecrets(environment),
       isProtected: this.#wasProtected(environment),
+      hasEarlierTokens: this.#hasEarlierTokens(environment, onFolder(environment)),
     };
     return [...(isNew ? [this.#describe(application, onFolder(application))] : []), own].filter(
       (found) => Object.values(without(found, "folder")).flat().some(Boolean),
@@ -85,6 +86,17 @@ export class LeftoverSearch {
       }
     }
     return all;
+  }
+
+  /** Release 0.9.0 left the tokens of an environment that it deleted. */
+  #hasEarlierTokens(folder: string, held: readonly Held[]): boolean {
+    const { deps } = this.#call;
+    const deletedAt = deps.group.view.secret(definitionName(folder))?.deletion?.requestedAt;
+    if (deletedAt === undefined) return false;
+    return held.some(
+      ([holder, { createdAt }]) =>
+        createdAt < deletedAt && deps.access.known.principal(holder)?.record.serviceToken,
+    );
   }
 
   /** A new definition restores the deleted one, and protection belongs to that secret. */

@@ -20,6 +20,7 @@ import {
   maySeeDefinition,
   readDefinition,
 } from "./definitions.ts";
+import { TokenCheck } from "./token-check.ts";
 import { SourceCache } from "./sources.ts";
 import { dayToTime } from "../../core/services/secrets/secret-view.ts";
 
@@ -40,11 +41,12 @@ export function listEnvironments({ admission }: NodeReads): Handler<"ListEnviron
     const budget = new PageBudget("ListEnvironments");
     const environments: NonNullable<ResponseOf<"ListEnvironments">["environments"]>[number][] = [];
     const cache = new SourceCache();
+    const tokens = new TokenCheck(call);
     const untilMs = call.deps.clock.monotonicMs() + checkingMs;
     // A check costs as much as an uncached read, so it waits in the same queue.
     const checkInTurn = (folder: string) =>
       admission.run(call.caller, 0, () =>
-        planUntilApplied({}, () => checkOne(new State(call, cache), folder)),
+        planUntilApplied({}, () => checkOne(new State(call, cache), folder, tokens)),
       );
     // The cast is safe because this function encrypted the token. The token holds the position of
     // the last environment that was returned, so it reveals nothing about hidden ones.
@@ -83,10 +85,11 @@ export function listEnvironments({ admission }: NodeReads): Handler<"ListEnviron
   };
 }
 
-async function checkOne(state: State, folder: string) {
+async function checkOne(state: State, folder: string, tokens: TokenCheck) {
   const check = await checkEnvironment(state, folder);
   const undeclared = check.problems.length > 0 ? await listUndeclared(state, folder) : [];
-  return { ...check, undeclared };
+  const lockedOut = check.problems.length === 0 ? await tokens.findLockedOut(folder) : [];
+  return { ...check, undeclared, lockedOut };
 }
 
 async function listUndefined(

@@ -4,7 +4,8 @@
 // A batch reaches an environment if it changes a secret that the environment has, includes or uses.
 // A change of `shared/HOST` can reach hundreds of environments with the same sources, so both
 // states cache their listings, access decisions and decrypted values for the whole call.
-import { folderOf } from "../../contract/references.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
+import { folderOf, ResolveError } from "../../contract/references.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { sourceTerm } from "../../core/secrets/queries/index-entries.ts";
 import type { PlannedSecret } from "../../core/services/extensions.ts";
@@ -14,6 +15,7 @@ import type { CallerInState } from "../../core/services/requirements.ts";
 import { overriding, plannedView } from "../../core/services/secrets/batch-steps.ts";
 import { findDefinition, indexedDefinitions, maySeeDefinition } from "./definitions.ts";
 import { takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
+import { SourceAccess } from "./source-access.ts";
 import { SourceCache, Sources } from "./sources.ts";
 import { reachedFolders } from "./shared/reach.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
@@ -81,6 +83,7 @@ export class PlannedBatch {
   readonly changesKeys: boolean;
   /** The checks stop after half of the remaining time, so that the call can meet its deadline. */
   readonly untilMs: number;
+  readonly #access: SourceAccess;
 
   /** If `keyWrites` changes keys or aliases, `secrets` holds the secrets that use those keys. */
   constructor(
@@ -111,6 +114,7 @@ export class PlannedBatch {
     // A value that one state can decrypt may be lost with its key in the other.
     const cacheAfter = keyWrites.length > 0 ? new SourceCache(new Set(unreadableNow)) : cache;
     this.secrets = secrets;
+    this.#access = new SourceAccess(call);
     this.changesKeys = keyWrites.length > 0;
     this.untilMs = (call.deps.clock.monotonicMs() + call.caller.deadlineMs) / 2;
     this.before = new State(callWithView({ indexed }), cache);
@@ -123,6 +127,24 @@ export class PlannedBatch {
     return [...this.secrets].filter(([name]) =>
       sources.some((each) => (each.endsWith("/") ? name.startsWith(each) : name === each)),
     );
+  }
+
+  /**
+   * Returns false if the environment has already lost its access to every source that the batch
+   * changes. A folder is judged by its present secrets, because a new one may lock a reader out.
+   */
+  async concerns(target: Target): Promise<boolean> {
+    if (typeof target !== "string" || !this.before.has(target)) return true;
+    const snapshot = await this.before.snapshot(target).catch((error: unknown) => {
+      if (!(error instanceof ResolveError || error instanceof RefusedError)) throw error;
+    });
+    const changed = this.findReaching(target).map(([name]) => name);
+    if (snapshot === undefined || changed.some((name) => name.startsWith(target))) return true;
+    const members = snapshot.folders
+      .filter(({ prefix }) => changed.some((name) => name.startsWith(prefix)))
+      .flatMap((folder) => folder.members.map(({ name }) => name));
+    const names = [...members, ...changed.filter((name) => snapshot.used.get(name))];
+    return names.length === 0 || this.#access.mayRead(target, names);
   }
 
   /**

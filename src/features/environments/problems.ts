@@ -69,7 +69,7 @@ export type Purpose = "health" | "plan" | "protection";
 export async function checkEnvironment(
   state: State,
   folder: string,
-): Promise<Omit<EnvironmentCheck, "undeclared">> {
+): Promise<Omit<EnvironmentCheck, "undeclared" | "lockedOut">> {
   const { call, cache } = state;
   const { read, run } = await inspect(state, folder, "health");
   const messages = [...new Set(Array.from(read.values(), ({ message }) => message))];
@@ -144,10 +144,12 @@ async function inspectSnapshot(
     if (isDefined && (read.has(variable.name) || isGuardedInEnvironment(variable.name))) {
       // A health check counts a guarded variable as working, because a project file may allow it.
       await (
-        purpose === "health" ? client.deliver(variable, "allow") : requireRunnable(client, variable)
+        purpose === "health"
+          ? client.deliver(variable, "allow")
+          : requireRunnable(client, variable, call.deps.writeOptions?.allowedVariables)
       ).catch(noteIn(run));
     }
-    // A guarded name always counts as a problem of `run`, although a project file may allow it. A
+    // A guarded name counts as a problem of `run`, unless the caller's project file allows it. A
     // broken reference in its value needs another key, or it would not count as a new problem.
     if (isDefined && purpose !== "health" && isGuardedInEnvironment(variable.name)) {
       await client.deliver(variable, "allow").catch(noteIn(run, `value of ${variable.name}`));
@@ -156,14 +158,19 @@ async function inspectSnapshot(
   return { read, run, graph, obstacle };
 }
 
-async function requireRunnable(resolution: Resolution, variable: Variable): Promise<void> {
+/** `allowed` is the list `allow` of the caller's project file, which the server cannot see. */
+async function requireRunnable(
+  resolution: Resolution,
+  variable: Variable,
+  allowed: readonly string[] = [],
+): Promise<void> {
   const { name } = variable;
-  if (isGuardedInEnvironment(name)) {
+  if (isGuardedInEnvironment(name) && !allowed.includes(name)) {
     throw new ResolveError(
-      `it controls ${describeWhatItControls(name)}, which stops "run" unless the project file lists it under "allow". The server cannot see that file`,
+      `it controls ${describeWhatItControls(name)}, which stops "run" unless the project file lists it under "allow"`,
     );
   }
-  await resolution.deliver(variable);
+  await resolution.deliver(variable, "allow");
 }
 
 /** Returns whether the error is a defect of the environment, rather than a failure of the call. */

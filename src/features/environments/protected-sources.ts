@@ -14,6 +14,8 @@ import { folderOf } from "../../contract/references.ts";
 import { indexedDefinitions } from "./definitions.ts";
 import { protectedTerm } from "../../core/secrets/queries/index-entries.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
+import { secretNameIn } from "../../base/arn.ts";
+import { listSuperuserNeeds } from "../../core/services/secrets/superusers.ts";
 
 /**
  * Returns the folders and secrets whose changes reach the environment: its own folder, its sources,
@@ -48,15 +50,16 @@ export class ProtectedSources {
   }
 
   /** Throws `index_rebuilding`. The list can be out of date again when this method returns. */
-  async load({ group: { view }, extensions }: ServiceDeps): Promise<void> {
+  async load(deps: ServiceDeps): Promise<void> {
+    const { view } = deps.group;
     const { protections } = view.changes;
     const names: string[] = [];
     for await (const { name } of indexedDefinitions(view, protectedTerm)) names.push(name);
     const leasedBySuperuser = new Map<string, string[]>();
-    for (const kind of names.length > 0 ? (extensions.secretKinds ?? []) : []) {
-      for (const [leased, superuser] of await kind.listSuperusers()) {
-        leasedBySuperuser.set(superuser, [...(leasedBySuperuser.get(superuser) ?? []), leased]);
-      }
+    for await (const { user, secretId } of names.length > 0
+      ? listSuperuserNeeds(deps, "lease")
+      : []) {
+      leasedBySuperuser.getOrInsert(secretNameIn(secretId), []).push(user.name);
     }
     if (protections <= this.#seen.protections) return;
     this.#leasedBySuperuser = leasedBySuperuser;

@@ -2,7 +2,8 @@
 // environment may still resolve, but a program that reads it would not get what it gets now:
 //
 // 1. The definition is deleted, or loses its tag.
-// 2. A variable is removed, or falls back on a value that it has overridden. A rename removes one.
+// 2. A variable is removed, or gets a value that the write does not supply: one that it has
+//    overridden, or one of a new include. A rename removes one. See also recent-additions.ts.
 // 3. A present reader may not use a secret or key that a read would need. For example, a share does
 //    not help a role that reads the environment through a policy.
 // 4. A value begins to refer to a secret that the definition does not list, so that later changes
@@ -14,17 +15,16 @@ import type { Inspection, Problem } from "./problems.ts";
 import { Sources } from "./sources.ts";
 import { type Graph, findUndeclared, findVisible, traceChain } from "./graph.ts";
 import { PlannedBatch } from "./planned-batch.ts";
-import { ReaderSearch, compareNeeds, readerSearchMs } from "./lock-outs.ts";
+import { nameReaders, type ReaderSearch } from "./lock-outs.ts";
 import { type Variable, formatOrigin } from "./shared/variables.ts";
-import { callWith } from "../../core/services/operation-call.ts";
 import { isGuardedInEnvironment } from "./shared/guarded-names.ts";
 import { isShared, visibleUses } from "./needs.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { shareHolder, sharedFolderOf } from "../../base/share-holders.ts";
 import { findLaterLosses } from "./later-losses.ts";
+import { undoesRecentAddition } from "./recent-additions.ts";
+import { concernsDefinition } from "../../contract/environment-definition.ts";
 import { isRepair } from "./repairs.ts";
-import type { LockedOutReader } from "./shared/affected-environments.ts";
-import { knownCallers, type CallersAround } from "../../core/services/prediction/known-callers.ts";
 
 export interface ProtectionProblem extends Problem {
   /** The source is present if sharing it with the environment's readers would solve the problem. */
@@ -41,26 +41,16 @@ interface Change {
   readonly isStopped: boolean;
 }
 
-/** A time limit alone would let a harmful write pass whenever the machine is busy. */
-const minCallers = 1_000;
-const maxNamedReaders = 3;
-
 /** One instance serves all protected environments of a batch. */
 export class ProtectionRules {
   /** This becomes true if some rule could not be checked. */
   isIncomplete = false;
   readonly #batch: PlannedBatch;
   readonly #readers: ReaderSearch;
-  readonly #visibleCallers: CallersAround;
 
-  constructor(batch: PlannedBatch) {
-    const { call } = batch.before;
+  constructor(batch: PlannedBatch, readers: ReaderSearch) {
     this.#batch = batch;
-
-    // Protection covers the readers that the caller may not see. A problem only counts those.
-    const seeingAll = callWith(call, { deps: { ...call.deps, authorize: () => undefined } });
-    this.#readers = new ReaderSearch(seeingAll);
-    this.#visibleCallers = knownCallers(call);
+    this.#readers = readers;
   }
 
   async findProblems(target: Target, change: Change): Promise<readonly ProtectionProblem[]> {
@@ -78,7 +68,10 @@ export class ProtectionRules {
 
   async #compare({ before, after, isStopped }: Change): Promise<readonly ProtectionProblem[]> {
     if (before.graph === undefined || after.graph === undefined) return [];
-    const removed = findRemoved(before, before.graph, after.graph);
+    const losses = findLosses(this.#batch, before, before.graph, after.graph);
+    const isUndo =
+      losses.length > 0 && undoesRecentAddition(this.#batch, before.graph, after.graph);
+    const removed = isUndo ? [] : losses;
     // A reference that does not resolve is already reported, and sharing its target would not help.
     if (isStopped) return removed;
     const undeclared = findUndeclared(before.graph);
@@ -99,16 +92,13 @@ export class ProtectionRules {
       const planned = secrets.get(name);
       return planned !== undefined && (changesKeys || planned.before?.tags !== planned.after?.tags);
     };
-    const needs = compareNeeds(before, after, { mayDecideDifferently });
-
-    // Each protected environment has its own time for this search.
-    const untilMs = Math.min(this.#batch.untilMs, call.deps.clock.monotonicMs() + readerSearchMs);
-    const bound = { untilMs, minCallers };
-    const { lockOuts, isComplete } = await this.#readers.search(before, after, needs, bound);
+    const { lockOuts, newSources, isComplete } = await this.#readers.search(before, after, {
+      mayDecideDifferently,
+    });
     if (!isComplete) this.isIncomplete = true;
 
     // If some callers were not tried, a source that is not shared may lock one of them out.
-    const unshared = needs.newSources.filter(
+    const unshared = newSources.filter(
       (source) =>
         !isShared(call, home, source) &&
         (!isComplete || lockOuts.some((each) => each.source === source && each.isLiftedByShare)),
@@ -116,31 +106,18 @@ export class ProtectionRules {
     const problems: ProtectionProblem[] = [];
     for (const source of unshared) {
       const lifted = lockOuts.filter((each) => each.source === source && each.isLiftedByShare);
-      problems.push(describeUnshared(after, source, await this.#nameReaders(home, lifted)));
+      problems.push(describeUnshared(after, source, nameReaders(lifted)));
     }
     const remaining = lockOuts.filter(
       ({ source, isLiftedByShare }) => !isLiftedByShare || !unshared.includes(source),
     );
     const [first] = remaining;
     if (first !== undefined) {
-      const readers = await this.#nameReaders(home, remaining);
+      const readers = nameReaders(remaining);
       const needed = first.secret ?? "a secret that it needs";
       problems.push(problem(`${readers} could not read ${needed}`));
     }
     return problems.map((each) => ({ ...each, isLockOut: true }));
-  }
-
-  /** Returns a subject such as "role/api and 2 more of its readers". */
-  async #nameReaders(home: string, lockOuts: readonly LockedOutReader[]): Promise<string> {
-    const all = new Map(lockOuts.map((each) => [each.principal, each.shownName ?? each.principal]));
-    if (all.size === 0) return "some of its readers";
-    const visible = new Set((await this.#visibleCallers(home))?.callers.map(([name]) => name));
-    const named = [...all]
-      .flatMap(([principal, name]) => (visible.has(principal) ? name : []))
-      .slice(0, maxNamedReaders);
-    if (named.length === 0) return `${all.size} of its readers`;
-    const more = all.size - named.length;
-    return named.join(", ") + (more > 0 ? ` and ${more} more of its readers` : "");
   }
 }
 
@@ -165,20 +142,43 @@ function problem(message: string): Problem {
   return { message, quoted: [] };
 }
 
-function findRemoved({ read, run }: Inspection, before: Graph, after: Graph): readonly Problem[] {
+function findLosses(
+  batch: PlannedBatch,
+  { read, run }: Inspection,
+  before: Graph,
+  after: Graph,
+): readonly Problem[] {
   // Removing a variable that stops every reader repairs the environment. Removing one with a
   // guarded name still counts, because a project file may allow it.
   const isBroken = (name: string): boolean =>
     read.has(name) && run.has(name) && !isGuardedInEnvironment(name);
   const home = ownFolder(before.snapshot).prefix;
+  const changesFolders = [...batch.secrets.keys()].some(concernsDefinition);
   return [...before.variables.values()].flatMap((variable) => {
     const successor = after.variables.get(variable.name);
     if (isBroken(variable.name)) return [];
     if (successor === undefined) return describeLoss(before, variable, "be removed");
-    return fallsBack(variable, successor, home)
-      ? describeLoss(before, variable, "fall back on another value")
+    if (fallsBack(variable, successor, home)) {
+      return describeLoss(before, variable, "fall back on another value");
+    }
+    return changesFolders && isReplaced(batch, before, after, variable.name)
+      ? describeLoss(before, variable, "get another folder's value")
       : [];
   });
+}
+
+/**
+ * Including `shop/dev/` after `shared/` gives production the DB_HOST of dev, and so changes every
+ * value that refers to `./DB_HOST`. A variable that the batch itself sets is meant to change.
+ */
+function isReplaced({ secrets }: PlannedBatch, before: Graph, after: Graph, name: string): boolean {
+  const listSecrets = (graph: Graph) =>
+    Array.from(traceChain(graph, name).values(), (link) => link.name);
+  const former = listSecrets(before);
+  const chain = listSecrets(after);
+  const { contains, used } = before.snapshot;
+  const isSet = chain.some((each) => secrets.has(each) && (contains(each) || used.has(each)));
+  return !isSet && chain.some((each) => !former.includes(each));
 }
 
 /**

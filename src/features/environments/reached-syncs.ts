@@ -9,18 +9,24 @@ import type { ReachedSync } from "../../generated/public-contract.ts";
 import type { Sync } from "../../generated/record-types.ts";
 import { maySeeDefinition } from "./definitions.ts";
 import { Outline } from "./outline.ts";
-import type { PlannedBatch, State } from "./planned-batch.ts";
+import type { PlannedBatch } from "./planned-batch.ts";
 import { isProblem } from "./problems.ts";
+import { listSyncedVariables } from "./synced-variables.ts";
 import type { Target } from "./snapshot.ts";
 
 const maxNamed = 20;
 
+type Outlines = Readonly<Record<"before" | "after", Outline>>;
+
 /** The caller gets only the syncs that ListSyncs would show them. */
 export async function findReachedSyncs(
-  call: CallerInState,
-  folder: string,
+  outlines: Outlines,
   variables: readonly Partial<Record<"name" | "change", string | undefined>>[],
 ): Promise<readonly ReachedSync[]> {
+  const {
+    home: folder,
+    state: { call },
+  } = outlines.before;
   const changed = variables.flatMap(({ name, change }) => (change && name) ?? []);
   const namesOf = (wanted: string): string[] =>
     variables.flatMap(({ name, change }) => (change === wanted ? (name ?? []) : []));
@@ -37,7 +43,8 @@ export async function findReachedSyncs(
   return reached.map((sync) => ({
     name: sync.name,
     destination: sync.destination,
-    isStopped: call.deps.extensions.isSyncStopped?.(call.deps, sync) === true,
+    isStopped: call.deps.extensions.syncs?.isStopped(call.deps, sync) === true,
+    ...findNewProblem(sync, outlines),
     deleted: removed.filter((name) => isSelected(sync, name)).slice(0, maxNamed),
     ...findCrossings(sync, { added, removed }),
   }));
@@ -61,48 +68,71 @@ function findCrossings(
   };
 }
 
-/** The writer of a shared folder may not see the syncs of the environments that include it. */
-export async function countHiddenCrossings(
-  batch: PlannedBatch,
-  reached: readonly Target[],
-): Promise<number> {
-  if (batch.secrets.size < 2) return 0;
-  const { call } = batch.before;
-  const folders = new Set(reached);
-  let count = 0;
-  for (const sync of await listSyncs(call.deps.group.view)) {
-    const { folder, only, except } = sync;
-    const maySelect = only.length + except.length > 0 && folders.has(folder);
-    if (!maySelect || !isOfPresentEnvironment(call, sync) || maySeeSyncs(call, folder)) continue;
-    // After the time limit, every remaining sync counts as a crossing, which stops a rename.
-    const isLate = call.deps.clock.monotonicMs() > batch.untilMs;
-    if (isLate || (await hasCrossing(batch, sync))) count += 1;
-  }
-  return count;
+/**
+ * Returns why the sync would stop at the environment after the batch, if it does not stop now.
+ * Only what the caller may see counts, so that the result reveals no name and no value's size.
+ */
+function findNewProblem(sync: Sync, { before, after }: Outlines): Pick<ReachedSync, "problem"> {
+  const findProblem = (outline: Outline): string | undefined => {
+    const visible = listSyncedVariables(outline, outline).filter(
+      ({ parts: [own] }) => own && outline.findVisible(own.secret.name),
+    );
+    return outline.state.call.deps.extensions.syncs?.findProblem(sync, visible);
+  };
+  const problem = findProblem(after);
+  return problem !== undefined && findProblem(before) === undefined ? { problem } : {};
 }
 
-async function hasCrossing(batch: PlannedBatch, sync: Sync): Promise<boolean> {
-  const before = await listVariables(batch.before, sync.folder);
-  const after = await listVariables(batch.after, sync.folder);
-  const { exposed, dropped } = findCrossings(sync, {
-    added: [...after].filter((name) => !before.has(name)),
-    removed: [...before].filter((name) => !after.has(name)),
-  });
+/**
+ * The writer of a shared folder may not see the syncs of the environments that include it. This
+ * function counts those that the batch would harm.
+ */
+export async function countHiddenSyncs(
+  batch: PlannedBatch,
+  reached: readonly Target[],
+): Promise<Partial<Record<"hiddenSyncCrossings" | "hiddenSyncStops", number>>> {
+  const { call } = batch.before;
+  const folders = new Set(reached);
+  let crossings = 0;
+  let stops = 0;
+  for (const sync of folders.size > 0 ? await listSyncs(call.deps.group.view) : []) {
+    const { folder, only, except } = sync;
+    if (!folders.has(folder) || !isOfPresentEnvironment(call, sync)) continue;
+    if (maySeeSyncs(call, folder) || !(await batch.concerns(folder))) continue;
+    const mayCross = batch.secrets.size > 1 && only.length + except.length > 0;
+    // After the time limit, every remaining sync counts as a crossing, which stops a rename.
+    const isLate = call.deps.clock.monotonicMs() > batch.untilMs;
+    const outlines = isLate ? undefined : await tryToOutline(batch, folder);
+    if (mayCross && (isLate || (outlines && hasCrossing(sync, outlines)))) crossings += 1;
+    if (outlines && findNewProblem(sync, outlines).problem !== undefined) stops += 1;
+  }
+  return {
+    ...(crossings > 0 && { hiddenSyncCrossings: crossings }),
+    ...(stops > 0 && { hiddenSyncStops: stops }),
+  };
+}
+
+function hasCrossing(sync: Sync, { before, after }: Outlines): boolean {
+  const onlyIn = (one: Outline, other: Outline): string[] =>
+    [...one.variables.keys()].filter((name) => !other.variables.has(name));
+  const changes = { added: onlyIn(after, before), removed: onlyIn(before, after) };
+  const { exposed, dropped } = findCrossings(sync, changes);
   return exposed.length + dropped.length > 0;
 }
 
 /** An environment that fails as a whole has no variables, and its syncs write nothing. */
-async function listVariables(state: State, folder: string): Promise<ReadonlySet<string>> {
+async function tryToOutline(batch: PlannedBatch, folder: string): Promise<Outlines | undefined> {
   try {
-    return new Set((await Outline.build(state, folder)).variables.keys());
+    const before = await Outline.build(batch.before, folder);
+    return { before, after: await Outline.build(batch.after, folder) };
   } catch (error) {
     if (!isProblem(error)) throw error;
-    return new Set();
+    return undefined;
   }
 }
 
 /** The sync of an earlier environment of the same name never writes again. */
-function isOfPresentEnvironment({ deps }: CallerInState, sync: Sync): boolean {
+export function isOfPresentEnvironment({ deps }: CallerInState, sync: Sync): boolean {
   const definition = deps.group.view.secret(definitionName(sync.folder));
   return definition !== undefined && sync.definition === arnSuffix(definition.arn);
 }

@@ -35,14 +35,19 @@ export interface Reads {
   readonly links: ReadonlyMap<string, Link>;
 }
 
-export function* toBeReader(
-  call: CallerInState,
-  { snapshot, links }: Reads,
-): Generator<Permission> {
-  yield* toBeginRead(call, snapshot);
+/** Names the own folder's secrets that a reader must read, or else its definition. */
+export function listOwnNeeds({ snapshot, links }: Reads): readonly string[] {
   const { prefix: home, members } = ownFolder(snapshot);
   const needed = new Set(Array.from(links.values(), ({ name }) => name));
-  if (!members.some(({ name }) => needed.has(name))) yield toReadName(call, definitionName(home));
+  const names = members.map(({ name }) => name).filter((name) => needed.has(name));
+  return names.length > 0 ? names : [definitionName(home)];
+}
+
+export function* toBeReader(call: CallerInState, reads: Reads): Generator<Permission> {
+  const { snapshot, links } = reads;
+  yield* toBeginRead(call, snapshot);
+  const definition = definitionName(ownFolder(snapshot).prefix);
+  if (listOwnNeeds(reads).includes(definition)) yield toReadName(call, definition);
   for (const { name, reference } of links.values()) {
     yield* toReadVersion(call, snapshot, name, reference);
   }

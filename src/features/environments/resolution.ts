@@ -43,6 +43,7 @@ import {
 } from "./shared/variables.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError, nameOf, type Reference } from "../../contract/references.ts";
+import { markIn } from "../../contract/sensitive.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import type { Resource } from "../../core/services/authorization/resource.ts";
@@ -164,12 +165,13 @@ export class Resolution {
       const secrets: FolderSecret[] = [];
       for (const member of members.filter(({ deletion }) => deletion === undefined)) {
         if (this.#slices.isOver()) await this.#slices.rest();
-        const { name, labels } = member;
+        const { name, labels, tags } = member;
         const needsValue = givesVariables(member) && isNamedByValue(prefix, member);
         const value = needsValue ? this.#readStored(name) : undefined;
         const secret = {
           name,
           value,
+          mark: markIn(tags),
           versionId: labels.get(currentLabel),
           isLeased: !hasStoredValue(member),
         };
@@ -187,7 +189,7 @@ export class Resolution {
   }
 
   /** Evaluates a variable with the evaluator. Throws `ResolveError`. */
-  render(variable: Pick<Variable, "secret" | "key">): Promise<Content> {
+  render(variable: { secret: { name: string }; key?: string }): Promise<Content> {
     const steps = this.evaluator.render([{ secretId: variable.secret.name, key: variable.key }]);
     return evaluateAsync(steps, (need) =>
       this.#slices.isOver()

@@ -138,8 +138,12 @@ class Listing {
     // The store numbers secrets in the order of their creation.
     const firstNewOrder = group.view.counters().nextOrder;
     await Promise.all([...new Set(prefixes)].map((prefix) => this.#list(prefix)));
+    for (const name of planned) {
+      if (prefixes.some((each) => this.#folderContains(each, name))) this.#names.add(name);
+    }
+    this.#requireWithinLimit();
 
-    const snapshot = this.#lookUpRecords(prefixes, planned);
+    const snapshot = this.#lookUpRecords(prefixes);
     const hasNestingChanged = [...this.#isEnvironment].some(
       ([folder, wasDefined]) => wasDefined !== (findDefinition(this.#call, folder) !== undefined),
     );
@@ -159,14 +163,14 @@ class Listing {
   }
 
   /** This method must stay synchronous, so that all records come from one state. */
-  #lookUpRecords(prefixes: readonly string[], planned: readonly string[]): Snapshot {
+  #lookUpRecords(prefixes: readonly string[]): Snapshot {
     const { group, access } = this.#call.deps;
     const addressed = addressedRegion(access.known, this.#call.caller.principal);
     const find = (name: string): SecretRecord | undefined => {
       const secret = group.view.secret(name);
       return secret && isVisible(secret, addressed) ? secret : undefined;
     };
-    const names = [...new Set([...this.#names, ...planned])].sort();
+    const names = [...this.#names].sort();
     const folders = prefixes.map((prefix) => {
       const secrets = names.flatMap((name) =>
         this.#folderContains(prefix, name) ? (find(name) ?? []) : [],
@@ -205,13 +209,16 @@ class Listing {
         // "~" sorts after every character of a name, so the next page skips a nested environment.
         after = { term: nested === undefined ? term : `${nested}~`, order };
       }
-      if (Math.max(this.#names.size, this.#isEnvironment.size) > maxListed) {
-        throw new ResolveError(
-          `Its folders have more than ${maxListed} secrets, counting deleted ones`,
-        );
-      }
+      this.#requireWithinLimit();
       if (isLast) return;
     }
+  }
+
+  #requireWithinLimit(): void {
+    if (Math.max(this.#names.size, this.#isEnvironment.size) <= maxListed) return;
+    throw new ResolveError(
+      `Its folders have more than ${maxListed} secrets, counting deleted ones`,
+    );
   }
 
   #folderContains(prefix: string, name: string): boolean {

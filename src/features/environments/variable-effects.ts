@@ -10,6 +10,7 @@ import type { Effect } from "./effect.ts";
 import type { Outline } from "./outline.ts";
 import type { Link } from "./resolution.ts";
 import { givesVariables } from "./snapshot.ts";
+import { findLoss } from "./value-losses.ts";
 
 type VariableEffect = NonNullable<NonNullable<Effect["environments"]>[number]["variables"]>[number];
 
@@ -73,7 +74,9 @@ export function compareVariables(before: Outline, after: Outline): Comparison {
     const quoted = [was, is].flatMap(findNamingLink);
     if (cut.length > 0) quoted.push(...before.referrersOf(name));
     if (staysWith.length > 0) quoted.push(...after.referrersOf(name));
-    reports.push({ effect: { name, ...claim, cut, deletedInherited, staysWith }, quoted });
+    const loses = findLoss(name, before, after);
+    if (loses !== undefined) quoted.push(...was.chain.values());
+    reports.push({ effect: { name, ...claim, cut, deletedInherited, staysWith, loses }, quoted });
   }
   return { reports, hidden, unchecked };
 }

@@ -67,7 +67,7 @@ function formatAsUuid(digest: string): string {
  * - The failover lost a secret's creation, and a node has therefore removed the secret.
  * - The failover lost the purge itself, so the secret still exists.
  */
-async function findLastPurge(
+export async function findLastPurge(
   call: OperationCall,
   { contains }: Snapshot,
   prefix: string,

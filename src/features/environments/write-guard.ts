@@ -23,6 +23,7 @@ import {
   planPlacements,
   planSteps,
   type PlannedWrite,
+  type SecretWrite,
   footprintOf,
   type Footprint,
 } from "./write-steps.ts";
@@ -38,10 +39,12 @@ import { type ServiceDeps, requireKeyring } from "../../core/services/deps.ts";
 import { WriteTurns } from "./write-turns.ts";
 import { activeRegion } from "../../core/services/regions/new-secrets.ts";
 import { checkPlannedWrite, checkExemptWrite } from "./check-batch.ts";
+import { checkStrandedLogins } from "./stranded-logins.ts";
 import { concernsDefinition } from "../../contract/environment-definition.ts";
 import { folderOf } from "../../contract/references.ts";
 import { planUntilApplied } from "../../core/services/change-records.ts";
 import { plannedView } from "../../core/services/secrets/batch-steps.ts";
+import { withEndedAccess } from "../grants/api.ts";
 import { withAcceptance } from "./accept-definitions.ts";
 import { withProtectionEvents } from "./protection-events.ts";
 
@@ -56,7 +59,7 @@ export function guardWrite(guard: WriteGuard): Environments["guardWrite"] {
   return ({ deps, caller }, command) => {
     const write = asWrite(deps, command);
     if (write === undefined) return undefined;
-    const mayDefine = "arn" in write && concernsDefinition(write.name);
+    const mayDefine = isSecretWrite(write) && footprintOf(write).names.some(concernsDefinition);
     if (!mayDefine && guard.chooseCheck(deps, footprintOf(write)) === "none") return undefined;
     const call = {
       deps,
@@ -66,10 +69,16 @@ export function guardWrite(guard: WriteGuard): Environments["guardWrite"] {
       },
     };
     if (!mayDefine) return guard.propose(call, write);
+    const proposeDefining = async (each: SecretWrite): Promise<Reply> => {
+      const planned = planSteps(deps.group, each);
+      const check = () => guardDryRun(guard, call, planned);
+      return withEndedAccess(call, { planned, check, commit: () => guard.propose(call, each) });
+    };
+    if (!("arn" in write)) return proposeDefining(write);
     // A single command has no handler that would plan its batch again after a conflict.
     return planUntilApplied({}, async () => {
       const accepted = await withAcceptance(call, write);
-      const reply = await guard.propose(call, accepted?.batch ?? write);
+      const reply = await proposeDefining(accepted?.batch ?? write);
       return accepted?.reply ?? reply;
     });
   };
@@ -91,7 +100,19 @@ export async function guardDryRun(
   await checking.catch(rethrowUnlessRebuilding);
 }
 
-const checks = { outcome: checkPlannedWrite, lockOuts: checkExemptWrite };
+const checks = { outcome: checkOutcome, lockOuts: checkExemptWrite };
+
+async function checkOutcome(
+  call: OperationCall,
+  planned: PlannedWrite,
+  folders: readonly string[],
+): Promise<ProtectionOutcome | undefined> {
+  const outcome = await checkPlannedWrite(call, planned, folders);
+  const overridden = await checkStrandedLogins(call, planned.secrets);
+  if (overridden.length === 0) return outcome;
+  const all = new Set([...(outcome?.overriddenEnvironments ?? []), ...overridden]);
+  return { ...outcome, overriddenEnvironments: [...all] };
+}
 
 export class WriteGuard {
   readonly #sources = new ProtectedSources();
@@ -103,7 +124,10 @@ export class WriteGuard {
   chooseCheck(deps: ServiceDeps, footprint: Footprint): keyof typeof checks | "none" {
     const { view } = deps.group;
     const rejectsBreaks = deps.writeOptions?.rejectBreaks === true;
-    const mayReach = !this.#sources.isLoaded(view) || this.#lookUp(view, footprint).length > 0;
+    // A login of any protected environment may need a deleted secret as its superuser's.
+    const mayStrand = footprint.steps.some(isDeletion) && this.#sources.listAll().length > 0;
+    const mayReach =
+      !this.#sources.isLoaded(view) || mayStrand || this.#lookUp(view, footprint).length > 0;
     if (!mayReach && !rejectsBreaks) return "none";
     const { steps, changesKeys } = footprint;
     // The operation that turns protection on must take its turn. `#takeTurn` skips its check.
@@ -203,7 +227,7 @@ export class WriteGuard {
       const checked = planned.keyWrites ? this.#findReachedBy(call, planned) : folders;
       const protection = isExemptOperation(call.deps)
         ? undefined
-        : await checkPlannedWrite(call, planned, checked);
+        : await checkOutcome(call, planned, checked);
 
       await this.#load(call);
       // Nothing may be awaited between these last tests and the proposal.
@@ -240,6 +264,10 @@ export class WriteGuard {
     }
     return hasNew;
   }
+}
+
+function isDeletion({ kind }: Step): boolean {
+  return kind === "delete_secret";
 }
 
 function isTagging({ kind }: Step): boolean {

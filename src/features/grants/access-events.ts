@@ -6,6 +6,8 @@ import type { AccessRequest, AccessRequestStep } from "../../generated/record-ty
 import { dayMs } from "../../core/secrets/limits.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { allTables, idAt } from "../../core/services/access/request-records.ts";
+import { decidesHere } from "../../core/services/regions/identity-home.ts";
+import { recordsIn } from "../../core/storage/codecs/record-table.ts";
 import type { EventType } from "../../contract/webhook-events.ts";
 import type { WebhookEvent, Scan } from "../../core/services/conditions.ts";
 
@@ -17,10 +19,14 @@ const lookBackMs = 9 * dayMs;
 export async function accessEvents(scan: AccessScan): Promise<readonly WebhookEvent[]> {
   const { view, now, region } = scan;
   const events: WebhookEvent[] = [];
+  // Each region announces the steps that were taken in it. If a request was ended by a revocation
+  // from another region, that step names no region. The region that manages identities announces
+  // it.
+  const own = decidesHere(recordsIn(view), region) ? [region, ""] : [region];
   for (const { requests } of allTables) {
     for await (const [request] of contentsOf(view, requests, "", idAt(now - lookBackMs))) {
       const steps = stepsOf(request).filter(
-        ({ step }) => step && [region, ""].includes(step.region) && step.at > now - dayMs,
+        ({ step }) => step && own.includes(step.region) && step.at > now - dayMs,
       );
       events.push(...steps.map((each) => eventOf(scan, request, each)));
     }

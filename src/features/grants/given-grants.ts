@@ -61,7 +61,7 @@ export function closingCommand(holder: string, { id, prefix, isRequested }: Gran
     : commandLine("access revoke", holder, prefixText(prefix));
 }
 
-export interface GivenGrant {
+interface GivenGrant {
   /** Such as `read shop/ to group/leads`. */
   readonly name: string;
   readonly command: string;
@@ -99,7 +99,7 @@ export async function givenBy(
   for await (const [{ holder, grants }, id] of contentsOf(group.view, recordTables.grants)) {
     for (const grant of own.has(id) ? [] : grants.filter(isMeant)) {
       if (holderNamed(records, holder)?.id !== id) continue;
-      // A service token belongs to its folder. Only its credentials matter (`listReceivedBy`).
+      // A service token belongs to its folder. Only its credentials matter (left-behind.ts).
       if (records.get(recordTables.principal, holder)?.serviceToken !== undefined) continue;
       const to = byAddress(records, holderOfGrant(holder, grant));
       const name = `${nameGrant(records, grant)} to ${to}`;

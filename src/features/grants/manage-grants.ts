@@ -1,16 +1,10 @@
-// PutGrant and DeleteGrant.
+// PutGrant.
 import { includesLevel, rankOf } from "../../core/access/grant-policy.ts";
-import {
-  prefixText,
-  secretPrefix,
-  withoutExceptions,
-  secretOf,
-} from "../../core/access/grant-scope.ts";
+import { prefixText, secretPrefix, secretOf } from "../../core/access/grant-scope.ts";
 import { hex } from "../../base/bytes.ts";
-import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import type { Grant, GrantHolder } from "../../generated/record-types.ts";
-import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
+import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
 import { removeGrants } from "../../core/services/access/plan-entities.ts";
 import { unmatchedHolders } from "../../core/services/access/unmatched-names.ts";
@@ -19,34 +13,31 @@ import {
   holderNamed,
   holdersNamed,
 } from "../../core/services/authorization/grant-holders.ts";
-import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
+import type { PlannedRecords } from "../../core/services/change-records.ts";
 import type { Handler, OperationCall, AuthorizedCall } from "../../core/services/operation-call.ts";
+import { mayEndWithSource } from "./ended-shares.ts";
 import { addGrant, isInForce } from "./folders.ts";
 import { closingCommand, makerTest, maySeeGrant } from "./given-grants.ts";
 import { warningsFor } from "./grant-warnings.ts";
-import { remainingAccess } from "./remaining-access.ts";
-import { allTables, closeRequest, stepOf } from "../../core/services/access/request-records.ts";
-import { revokedPrefix, targetOf } from "./targets.ts";
+import { findRemaining } from "./remaining-access.ts";
+import { targetOf } from "./targets.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { holderName, needHolder } from "../../core/services/access/holder-names.ts";
 import { findMissingSources } from "./missing-sources.ts";
 import { grantView } from "./list-grants.ts";
 import {
-  grantHolderName,
   parseReadersFolder,
   requireNoNestedEnvironment,
   requireShareable,
   shareWarnings,
-  unshareWarnings,
+  findRemainingShares,
 } from "./shares.ts";
 import { storedHolderOf } from "../../core/services/authorization/shares.ts";
 import { requireDecidesHere } from "../../core/services/regions/identity-home.ts";
 import { noteOwnersInUse } from "../../core/services/access/owners-in-use.ts";
-import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
 import { manageGrantOf } from "../../core/services/access/held-grants.ts";
 import { displayName } from "../../core/access/principal.ts";
-import { nameServiceToken } from "../../core/access/principal.ts";
 
 export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const { level, dryRun } = request;
@@ -62,7 +53,9 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
     requireDecidesHere(call.deps.access.known.records, call.deps.identity.region);
     return { warnings: warningsOfShare };
   }
-  const { to, grant, earlier, outer } = await storeGrant(call, request, { prefix, readersOf });
+  const isMarked = request.whileNeeded === true && (await mayEndWithSource(call, share));
+  const scope = { prefix, readersOf, ...(isMarked && { whileNeeded: true }) };
+  const { to, grant, earlier, outer } = await storeGrant(call, request, scope);
   const view = grantView(call.deps, to.name, grant);
   const { holder = "" } = view;
   const notes = earlier
@@ -77,18 +70,24 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const warnings = await warningsFor(call, holder, grant);
   if (share !== undefined) {
     // Lowering a share from `read` to `list` locks its readers out, as revoking it does.
-    const lockOuts = lowered.length > 0 ? await unshareWarnings(call, share) : [];
+    const lockOuts = lowered.length > 0 ? (await findRemainingShares(call, share)).warnings : [];
     return { grant: view, warnings: [...warningsOfShare, ...notes, ...lockOuts, ...warnings] };
   }
   const name = holderName(call, request.holder);
   const revoked = { holder: name, prefix, grants: lowered, keeps: level };
+  const remaining =
+    lowered.length > 0 || outer.some(isHigher) ? await findRemaining(call, revoked) : undefined;
+  const outlasts = (each: Grant): boolean =>
+    !covers(grant, each) && !isReplacedBy(each, grant) && rankOf(each.level) >= rankOf(level);
+  const isLowered = lowered.length > 0 && remaining?.hasRemainingAccess === true;
   return {
     grant: view,
+    hasRemainingAccess: isLowered || earlier.some(outlasts) || undefined,
     ...(await findMissingSources(call, grant, holder)),
     warnings: [
       ...(await unmatchedHolders(call, [name])),
-      ...notes,
-      ...(lowered.length > 0 || outer.some(isHigher) ? await remainingAccess(call, revoked) : []),
+      ...new Set(notes),
+      ...(remaining?.warnings ?? []),
       ...namesakeGrants(call, holder, prefix),
       ...warnings,
     ],
@@ -98,7 +97,7 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
 function storeGrant(
   call: AuthorizedCall,
   { holder, level, durationSeconds }: RequestOf<"PutGrant">,
-  { prefix, readersOf }: Pick<Grant, "prefix" | "readersOf">,
+  { prefix, readersOf, whileNeeded }: Pick<Grant, "prefix" | "readersOf" | "whileNeeded">,
 ) {
   return changeShared(call, (records, { now, entropy }) => {
     const named = readersOf ? storedHolderOf(readersOf) : needHolder(call, records, holder);
@@ -137,6 +136,9 @@ function storeGrant(
       grantedBy: displayName(call.caller.principal),
       createdAt: now,
       isRequested: false,
+      whileNeeded: replaced.some((each) => !each.expiresAt && !each.whileNeeded)
+        ? undefined
+        : whileNeeded,
       isByAddress: to.isByAddress,
       madeUnder: manageGrantOf(call, prefix, now)?.id,
     };
@@ -163,7 +165,11 @@ function aliasesOf(records: RecordReader, holder: GrantHolder): readonly GrantHo
 }
 
 /** Release 0.3.0 let a manager grant to itself. That ends with the grant under which it did. */
-function removeSelfMade(records: PlannedRecords, holder: string, ended: readonly Grant[]): void {
+export function removeSelfMade(
+  records: PlannedRecords,
+  holder: string,
+  ended: readonly Grant[],
+): void {
   const managed = ended.filter(
     ({ level, isRequested }) => includesLevel(level, "manage") && !isRequested,
   );
@@ -188,64 +194,12 @@ function covers(one: Terms, other: Terms): boolean {
   return isAsLong && rankOf(one.level) >= rankOf(other.level);
 }
 
-/** Break-glass is revoked in its own region, also if another manages identities. */
-export const deleteGrant: Handler<"DeleteGrant"> = async (call, request) => {
-  const { group, clock } = call.deps;
-  const stored = recordsIn(group.view);
-  const readersOf = parseReadersFolder(request.holder);
-  if (readersOf === undefined) needHolder(call, stored, request.holder);
-  const holder = grantHolderName(call, request.holder);
-  const prefix = revokedPrefix(call, stored, request);
-  const ids = holdersNamed(stored, holder).map(({ id }) => id);
-  const isMeant = (grant: Grant): boolean =>
-    withoutExceptions(grant.prefix) === prefix &&
-    grant.readersOf === readersOf &&
-    isInForce(grant, clock.now());
-  const revokeIn = (tables: (typeof allTables)[number]) => (records: PlannedRecords) => {
-    const removed = ids.flatMap((id) => removeGrants(records, tables.grants, id, isMeant));
-    for (const each of removed.flatMap(({ id }) => records.get(tables.requests, id) ?? [])) {
-      closeRequest(records, each, { state: "ended", closed: stepOf(call) });
-    }
-    removeSelfMade(records, holder, removed);
-    return removed;
-  };
-  const [shared, regional] = allTables;
-  const ended = await changeRecords(call, revokeIn(regional));
-  const hasShared = ids.some((id) => stored.get(shared.grants, id)?.grants.some(isMeant));
-  const grants = ended.length > 0 && !hasShared ? [] : await changeShared(call, revokeIn(shared));
-  if (ended.length + grants.length === 0) {
-    const [unmatched] = await unmatchedHolders(call, [holder]);
-    const hint = readersOf
-      ? undefined
-      : (unmatched ?? (await remainingAccess(call, { holder, prefix }))[0]);
-    throw refuseCall("grant_not_found", {
-      holder,
-      prefix: prefixText(prefix),
-      ...(hint && { hint }),
-    });
-  }
-  if (readersOf) return { warnings: await unshareWarnings(call, { readersOf, prefix }) };
-  const remaining = await remainingAccess(call, { holder, prefix, grants });
-  const levels = [...ended, ...grants].map(({ level }) => level);
-  const several =
-    levels.length > 1 ? [`This ended ${levels.length} grants: ${levels.join(", ")}.`] : [];
-  const others = [...namesakeGrants(call, holder, prefix), ...remaining];
-  return { warnings: [...several, ...describeEndedToken(stored, holder), ...others] };
-};
-
-/** A manager may end a service token's grant, as in an incident, but nobody can give it back. */
-function describeEndedToken(records: RecordReader, holder: string): readonly string[] {
-  const token = records.get(recordTables.principal, holder)?.serviceToken;
-  if (token === undefined) return [];
-  const command = token.kind === "sync" ? "sync delete" : "token revoke";
-  const revocation = quotedCommand(command, token.name, { environment: token.folder });
-  return [
-    `The ${nameServiceToken(token)} now has no access. To replace it, an owner runs ${revocation} and creates it again.`,
-  ];
-}
-
 /** A secret and a folder may have the same name, and a grant on one is not a grant on the other. */
-function namesakeGrants(call: OperationCall, holder: string, prefix: string): readonly string[] {
+export function namesakeGrants(
+  call: OperationCall,
+  holder: string,
+  prefix: string,
+): readonly string[] {
   const { known } = call.deps.access;
   const secret = secretOf(prefix);
   const [other, kind] =

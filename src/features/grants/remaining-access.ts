@@ -32,7 +32,7 @@ import { isMet, required } from "../../core/services/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import { definedFolder } from "../../contract/environment-definition.ts";
-import { makerTest, closingCommand, givenBy, maySeeGrant } from "./given-grants.ts";
+import { closingCommand, maySeeGrant } from "./given-grants.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { isInForce } from "./folders.ts";
@@ -40,7 +40,8 @@ import { listSourcesByEnvironment } from "./missing-sources.ts";
 import { remainingRules } from "./remaining-rules.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { shareHolder } from "../../base/share-holders.ts";
-import { listReceivedBy, listTrustsCreatedBy } from "./service-token-credentials.ts";
+import { listLeftBehind, type LeftBehind } from "./left-behind.ts";
+import type { Loss } from "../../core/services/extensions.ts";
 
 export interface Revoked {
   readonly holder: string;
@@ -50,6 +51,14 @@ export interface Revoked {
   readonly keeps?: string;
   /** This is true if the holder has lost `own` without a revocation, such as by leaving a group. */
   readonly wasOwner?: boolean;
+  /** Selects the holder's own grants that are about to be revoked too, and so are not reported. */
+  readonly isNext?: (grant: Grant) => boolean;
+}
+
+export interface Remaining {
+  readonly warnings: readonly string[];
+  /** The holder keeps a part of what the revoked grants gave, or the search was incomplete. */
+  readonly hasRemainingAccess: boolean;
 }
 
 /** The strongest first, as a way is reported once. */
@@ -64,23 +73,44 @@ const probes = [
   ["list", "DescribeSecret"],
 ] as const;
 
+const leftBehind: Readonly<Record<LeftBehind["kind"], (holder: string, name: string) => string>> = {
+  "service token": (holder, name) => `${holder} has seen ${name}, which still works. To replace it`,
+  "trusted workload": (holder, name) => `${holder} created ${name}. It stays. To revoke it`,
+  sync: (holder, name) => `${holder} set up ${name}, which goes on copying. To end it`,
+  "sync's credential": (holder, name) => `${holder} gave ${name}. To replace it`,
+  webhook: (_, name) =>
+    `A webhook sends with its creator's rights, so this stops events for ${name}. Delete it, and create it again`,
+  "grant to another": (holder, name) => `${holder} gave ${name}, which stays. To end it`,
+};
+
 const maxChecked = 1_000;
 const maxMessages = 50;
 
-/** The revocation is committed, so running out of time only shortens the list. */
 export async function remainingAccess(call: OperationCall, revoked: Revoked): Promise<string[]> {
+  return [...(await findRemaining(call, revoked)).warnings];
+}
+
+/** The revocation is committed, so running out of time only shortens the list. */
+export async function findRemaining(call: OperationCall, revoked: Revoked): Promise<Remaining> {
   const search = new Search(call, revoked);
   try {
     await search.run();
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
     search.messages.add(`Not all of what remains could be checked. ${search.whoCan}`);
+    search.mayKeepAccess = true;
   }
   const all = [...search.messages];
   const more = all.length - maxMessages;
-  return more > 0
-    ? [...all.slice(0, maxMessages), `There are ${more} more. ${search.whoCan}`]
-    : all;
+  const warnings =
+    more > 0 ? [...all.slice(0, maxMessages), `There are ${more} more. ${search.whoCan}`] : all;
+  return { warnings, hasRemainingAccess: search.mayKeepAccess };
+}
+
+function judgeLoss({ grants, wasOwner }: Revoked): Loss {
+  if (wasOwner === true || grants?.some(({ level }) => level === "own")) return "ownership";
+  // A revocation that found no grant has neither field.
+  return (grants ?? wasOwner) === undefined ? "nothing" : "access";
 }
 
 /** `tokens` can only assume roles. */
@@ -142,6 +172,7 @@ class UntriedSources {
 
 class Search {
   readonly messages = new Set<string>();
+  mayKeepAccess = false;
   readonly whoCan = `Check with ${quotedCommand("access who-can", "SECRET")}.`;
   readonly #call: OperationCall;
   readonly #revoked: Revoked;
@@ -161,7 +192,6 @@ class Search {
     const { deps } = this.#call;
     const { holder, prefix, grants = [] } = this.#revoked;
     const { callers, tokens } = callersOf(deps, holder);
-    this.#noteWebhooks();
     const secrets = await this.#secrets();
     for (const caller of callers) {
       await this.#try(caller, secrets);
@@ -181,38 +211,12 @@ class Search {
         (await holdings.outlasting?.(this.#revoked.prefix, (name) => this.#shown(name))) ?? [];
       for (const message of messages) this.messages.add(message);
     }
-    const owned = grants.filter(({ level }) => level === "own");
-    if (owned.length > 0 || this.#revoked.wasOwner) await this.#noteTokens(holder, prefix, owned);
-    for (const each of await givenBy(this.#call, holder, prefix, grants)) {
-      this.messages.add(
-        `${this.#holder} gave ${each.name}, which stays. To end it: ${each.command}`,
-      );
+    const departure = { holder, prefix, grants, loss: judgeLoss(this.#revoked) };
+    for (const each of await listLeftBehind(this.#call, departure)) {
+      this.messages.add(`${leftBehind[each.kind](this.#holder, each.name)}: ${each.command}`);
+      this.mayKeepAccess ||= each.givesAccess === true;
     }
     if (grants.length > 0) await this.#trySources();
-  }
-
-  #noteWebhooks(): void {
-    const { extensions, access } = this.#call.deps;
-    const { holder, prefix, grants, wasOwner } = this.#revoked;
-    // A revocation that found no grant has neither field, and has stopped nothing.
-    if ((grants ?? wasOwner) === undefined) return;
-    const silenced = extensions.findSilenced?.(this.#call, {
-      prefix,
-      wasOwner: wasOwner === true || grants?.some(({ level }) => level === "own") === true,
-      isHolder: makerTest(access.known.records, holder),
-    });
-    for (const message of silenced ?? []) this.messages.add(message);
-  }
-
-  async #noteTokens(holder: string, prefix: string, owned: readonly Grant[]): Promise<void> {
-    for (const { name, command } of await listReceivedBy(this.#call, holder, prefix, owned)) {
-      this.messages.add(
-        `${this.#holder} has seen ${name}, which still works. To replace it: ${command}`,
-      );
-    }
-    for (const { name, command } of await listTrustsCreatedBy(this.#call, holder, prefix, owned)) {
-      this.messages.add(`${this.#holder} created ${name}. It stays. To revoke it: ${command}`);
-    }
   }
 
   /** `--with-sources` makes separate grants, which still open the values that are inherited. */
@@ -226,6 +230,7 @@ class Search {
     );
     const names = holdersNamed(access.known.records, holder).map(({ name }) => name);
     for (const grant of names.flatMap((name) => access.known.storedGrantsOf(name))) {
+      if (this.#revoked.isNext?.(grant)) continue;
       const source = prefixText(grant.prefix);
       if (!sources.has(source) || grant.level === keeps || !isInForce(grant, clock.now())) continue;
       this.messages.add(
@@ -258,6 +263,7 @@ class Search {
     const shared = await view.namesWithPolicies(range);
     if (shared.length > maxChecked || !view.isIndexComplete()) {
       this.messages.add(`Not every secret of the folder was checked. ${this.whoCan}`);
+      this.mayKeepAccess = true;
     }
     return [...new Set([...first.map(({ name }) => name), ...shared])];
   }
@@ -275,6 +281,8 @@ class Search {
     const report = (name: string, verb: string, way: AllowSource | undefined): void => {
       const key = way === undefined ? name : way.name.replace(/, statement \d+$/, "");
       untried.delete(way);
+      if (this.#isRevokedNext(way)) return;
+      this.mayKeepAccess ||= member === undefined && this.#wasRevoked(verb);
       if (reported.has(key) || (member && (way?.holder ?? this.#holder) === this.#holder)) return;
       reported.add(key);
       const how = through ? this.#role(through) : this.#source(way, name, member);
@@ -289,6 +297,22 @@ class Search {
       for (const [verb, way] of this.#waysTo(caller, name, sources)) report(name, verb, way);
       if (through !== undefined && reported.size > 0) return;
     }
+  }
+
+  #isRevokedNext(way: AllowSource | undefined): boolean {
+    if (way === undefined || !("grant" in way.from)) return false;
+    const { grant, through } = way.from;
+    return this.#revoked.isNext?.(through?.parent ?? grant) === true;
+  }
+
+  /** A holder that has lost `read` or more, and can still see names, has lost what was meant. */
+  #wasRevoked(verb: string): boolean {
+    const levels = (this.#revoked.grants ?? []).map(({ level }) => level);
+    if (verb === "list") return levels.every((level) => level === "list");
+    const actions = levels.flatMap(actionsOfLevel);
+    return probes.some(
+      ([each, operation]) => each === verb && actions.includes(`secretsmanager:${operation}`),
+    );
   }
 
   /** A way without a source is the secret's resource policy. */

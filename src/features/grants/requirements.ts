@@ -209,6 +209,24 @@ function guardOwnership(
   if (endsOwnership) requireMayEndOwnership(scope, holder, prefix);
 }
 
+/** A grant only allows, so revoking one gives nobody anything. */
+export function* toRevoke(
+  scope: Scope,
+  { holder, prefix: text }: Partial<RequestOf<"DeleteGrant">>,
+): Iterable<Requirement> {
+  const prefix = text && revokedPrefix(scope, scope.records, { holder, prefix: text });
+  // An owner may give up a share that the readers of their own folder have, whatever its source.
+  const readers = parseReadersFolder(holder);
+  const isGivenUp = readers !== undefined && ownGrantOf(scope, readers) !== undefined;
+  if (isGivenUp && !isMet(scope, [onFolder(scope, prefix)])) {
+    yield onFolder(scope, readers);
+    yield unlessDenied(onFolder(scope, prefix));
+    return;
+  }
+  yield onFolder(scope, prefix);
+  guardOwnership(scope, holder, prefix, () => true);
+}
+
 export const grantRequirements: RequirementTable<OperationOf<"Grants">, PendingRequirements> = {
   PutGrant: async (scope, request) => {
     const { holder, level, durationSeconds = Infinity } = request;
@@ -230,20 +248,7 @@ export const grantRequirements: RequirementTable<OperationOf<"Grants">, PendingR
       guardOwnership(scope, holder, prefix, isReplaced);
     })();
   },
-  // A grant only allows, so revoking one gives nobody anything.
-  *DeleteGrant(scope, { holder, prefix: text }) {
-    const prefix = text && revokedPrefix(scope, scope.records, { holder, prefix: text });
-    // An owner may give up a share that the readers of their own folder have, whatever its source.
-    const readers = parseReadersFolder(holder);
-    const isGivenUp = readers !== undefined && ownGrantOf(scope, readers) !== undefined;
-    if (isGivenUp && !isMet(scope, [onFolder(scope, prefix)])) {
-      yield onFolder(scope, readers);
-      yield unlessDenied(onFolder(scope, prefix));
-      return;
-    }
-    yield onFolder(scope, prefix);
-    guardOwnership(scope, holder, prefix, () => true);
-  },
+  DeleteGrant: toRevoke,
   ListGrants: toListOwn,
   PutApprovalRule: (scope, request) =>
     toDelegate(scope, { prefix: folderIn(request), level: request.level, until: Infinity }),

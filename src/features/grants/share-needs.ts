@@ -15,23 +15,17 @@ const maxChecked = 1_000;
  * that batch. Hidden environments count too, because ending the share would stop them.
  */
 export async function isShareNeeded(
-  { deps }: OperationCall,
+  call: OperationCall,
   { readersOf, prefix }: ShareScope,
   planned: ReadonlyMap<string, PlannedSecret> = new Map(),
 ): Promise<boolean | undefined> {
-  const { view } = deps.group;
+  const { view } = call.deps.group;
   const sourcesIn = (name: string): readonly string[] => {
     const secret = planned.has(name) ? planned.get(name)?.after : view.secret(name);
     return secret && definesEnvironment(secret) ? (secret.definition?.sources ?? []) : [];
   };
-  const indexed = await view.indexed({
-    index: "environment",
-    direction: "ascending",
-    after: undefined,
-    prefix: environmentTerm(readersOf),
-    limit: maxChecked,
-  });
-  const names = [...indexed.map(({ name }) => name), ...planned.keys()];
+  const indexed = await listDefinitionsIn(call, readersOf);
+  const names = [...indexed, ...planned.keys()];
   const direct = new Set(names.filter((name) => name.startsWith(readersOf)).flatMap(sourcesIn));
   // The values of an included environment can refer to the secrets that it uses.
   const indirect = [...direct]
@@ -41,4 +35,19 @@ export async function isShareNeeded(
   const outside = [...direct, ...indirect].filter((source) => !source.startsWith(readersOf));
   if (outside.some((source) => overlaps(sourcePrefix(source), prefix))) return true;
   return indexed.length < maxChecked && view.isIndexComplete() ? false : undefined;
+}
+
+/** Returns the names of the first definitions in the folder, hidden ones included. */
+export async function listDefinitionsIn(
+  { deps }: OperationCall,
+  folder: string,
+): Promise<string[]> {
+  const indexed = await deps.group.view.indexed({
+    index: "environment",
+    direction: "ascending",
+    after: undefined,
+    prefix: environmentTerm(folder),
+    limit: maxChecked,
+  });
+  return indexed.map(({ name }) => name);
 }

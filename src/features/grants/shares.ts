@@ -20,6 +20,7 @@ import { someOf } from "../../base/text.ts";
 import { isInForce } from "./folders.ts";
 import { maySeeGrant } from "./given-grants.ts";
 import { listSourcesByEnvironment } from "./missing-sources.ts";
+import type { Remaining } from "./remaining-access.ts";
 import { holderName } from "../../core/services/access/holder-names.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
 import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
@@ -175,15 +176,16 @@ export async function warnOfBypassingShares(
  * Returns the warnings for a share that has been revoked or lowered to `list`. They name the
  * environments whose readers have lost a source, and the overlapping shares that still give access.
  */
-export async function unshareWarnings(
+export async function findRemainingShares(
   call: OperationCall,
   revoked: ShareScope,
-): Promise<readonly string[]> {
+  isNext?: (share: Share) => boolean,
+): Promise<Remaining> {
   const { readersOf, prefix } = revoked;
   const { access, clock } = call.deps;
   const remaining = access.known
     .sharesNear(readersOf)
-    .filter((each) => isInForce(each, clock.now()))
+    .filter((each) => isInForce(each, clock.now()) && !isNext?.(each))
     .filter((each) => overlaps(each.readersOf, readersOf) && overlaps(each.prefix, prefix));
   const environments = await listSourcesByEnvironment(
     call,
@@ -207,7 +209,8 @@ export async function unshareWarnings(
   // If the caller lowered the share from `read` to `list`, that share is still in `remaining`. The
   // caller meant to keep it, so do not warn that it stays.
   const others = remaining.filter((each) => each.readersOf !== readersOf || each.prefix !== prefix);
-  return [...warnings, ...others.map((each) => describeRemaining(call, each, prefix))];
+  warnings.push(...others.map((each) => describeRemaining(call, each, prefix)));
+  return { warnings, hasRemainingAccess: others.length > 0 };
 }
 
 /** Returns the environments that have a source which only the revoked share opened. */

@@ -4,7 +4,7 @@ import type { Grant, HolderGrants } from "../../generated/record-types.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { removeGrants } from "../../core/services/access/plan-entities.ts";
-import { contentsOf } from "../../core/services/all-records.ts";
+import { allOf, contentsOf } from "../../core/services/all-records.ts";
 import { holderNamed } from "../../core/services/authorization/grant-holders.ts";
 import {
   BackgroundJob,
@@ -15,6 +15,7 @@ import {
 import { changeRecords } from "../../core/services/change-records.ts";
 import { decidesHere } from "../../core/services/regions/identity-home.ts";
 import { allTables, idAt, tablesOf } from "../../core/services/access/request-records.ts";
+import { grantTables } from "./tables.ts";
 
 const retentionMs = 30 * dayMs;
 const intervalMs = 3_600_000;
@@ -25,10 +26,23 @@ export function startGrantSweep(deps: ServiceJobDeps): BackgroundJob {
   const round = async (): Promise<number> => {
     let isMore = false;
     for (const tables of allTables) isMore = (await sweep(deps, tables)) || isMore;
+    await forgetEndedAccess(deps);
     return isMore ? 1_000 : intervalMs;
   };
   const conditions = onLeader(deps.services);
   return new BackgroundJob(deps, { name: "grants", conditions, round, firstMs: 60_000 });
+}
+
+/** A deleted environment can be restored for at most as long as the retention. */
+async function forgetEndedAccess(deps: ServiceJobDeps): Promise<void> {
+  const { group } = deps.services;
+  const { endedAccess: table } = grantTables;
+  const before = group.stateTime() - retentionMs;
+  const old = (await allOf(group.view, table)).filter(([{ at }]) => at < before);
+  if (old.length === 0) return;
+  await changeRecords(jobCall(deps), (records) => {
+    for (const [, id] of old.slice(0, maxRemoved)) records.remove(table, id);
+  });
 }
 
 /** Returns whether more may be left. */

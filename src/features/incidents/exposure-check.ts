@@ -36,7 +36,7 @@ export const exposureChecks: Checks<"exposure"> = async ({ deps }) => ({
     [await exposureProblem(deps)],
     revealedUntil(deps) === undefined
       ? "This region has its first keys, and knows of no theft."
-      : `No stolen value was found in a current secret. Whether replaced ones still work was not checked: run ${quotedCommand("cluster exposed", { strict: true })}.`,
+      : `No stolen value was found in a current secret. Whether replaced ones still work was not checked: run ${quotedCommand("cluster exposed")}.`,
   ],
 });
 

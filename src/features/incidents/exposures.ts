@@ -96,10 +96,10 @@ export const credentialSources: readonly ExposureSource[] = [
       ? [{ kind: "token", name, principal, active }]
       : [];
   }),
-  // Another region never had this one's webhooks.
+  // Another region had only the shared webhooks.
   (deps, at, after) =>
-    inTable(recordTables.webhook, ({ name, createdAt }) =>
-      createdAt <= at && !keyReplacement(deps.group.view)?.region
+    inTable(recordTables.webhook, ({ name, createdAt, sharedId }) =>
+      createdAt <= at && (sharedId !== undefined || !keyReplacement(deps.group.view)?.region)
         ? [{ kind: "webhook", name }]
         : [],
     )(deps, at, after),

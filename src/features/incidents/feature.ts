@@ -30,6 +30,7 @@ export const incidentHandlers = handlersIn(
 
 export const incidents = defineFeature({
   name: "incidents",
+  dependents: {},
   needs: [encryption, environments, grants, proposals, rotation, undo],
   calls: ["holdings", "secretKinds"],
   requirements: incidentRequirements,

@@ -2,7 +2,7 @@
 // cut off from the source of its identities may do it too.
 import { prefixText } from "../../core/access/grant-scope.ts";
 import { foldedAddress, personId, displayName } from "../../core/access/principal.ts";
-import type { AccessRequest } from "../../generated/record-types.ts";
+import type { AccessRequest, Sync } from "../../generated/record-types.ts";
 import { changeAccess } from "../../core/services/access/change-access.ts";
 import { removeCredential, removeGrants } from "../../core/services/access/plan-entities.ts";
 import {
@@ -25,7 +25,13 @@ import {
 import { changeRecords, PlannedRecords } from "../../core/services/change-records.ts";
 import { revokeJoinToken, tokensCreatedBy } from "../../core/services/cluster/join-tokens.ts";
 import { needPrincipal } from "../../core/services/entity-names.ts";
-import { isDeniedSecret } from "../grants/api.ts";
+import {
+  findTokenUser,
+  isDeniedSecret,
+  listLeftBehind,
+  listSyncsChosenBy,
+  nameSync,
+} from "../grants/api.ts";
 import {
   allTables,
   closeRequest,
@@ -34,7 +40,7 @@ import {
 } from "../../core/services/access/request-records.ts";
 import type { AuthorizedCall, Handler } from "../../core/services/operation-call.ts";
 import { decidesHere, resetIdentityCursor } from "../../core/services/regions/identity-home.ts";
-import { leftBehind } from "./left-behind.ts";
+import { otherAccounts, otherIdentities, strandedRules } from "./loose-ends.ts";
 import { allRegions, isBehind, parseWho, type Who } from "../../core/services/prediction/who.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
@@ -47,6 +53,7 @@ interface Leaver extends Who {
   readonly call: AuthorizedCall;
   readonly requests: readonly AccessRequest[];
   readonly providers: readonly string[];
+  readonly syncs: readonly Sync[];
 }
 
 const { accessKey, accessToken, identityProvider, principal: principals } = recordTables;
@@ -77,7 +84,6 @@ export const offboard: Handler<"Offboard"> = async (call, request) => {
   const held = await Promise.all(
     (call.deps.extensions.holdings ?? []).map((each) => each.offboard(call, leaver, { dryRun })),
   );
-  const { remaining, isPartial } = await leftBehind(call, who);
   return {
     ...held.reduce((all, each) => ({ ...all, ...each }), {}),
     revoked: [
@@ -85,8 +91,13 @@ export const offboard: Handler<"Offboard"> = async (call, request) => {
       ...named("join token", tokens),
       ...held.flatMap((each) => each.revoked ?? []),
     ],
-    remaining: [...remaining, ...held.flatMap((each) => each.remaining ?? [])],
-    isPartial,
+    remaining: [
+      ...(await otherIdentities(call, who)),
+      ...(await otherAccounts(call, who)),
+      ...(await listLeftBehind(call, { holder: who.holder, prefix: "", loss: "everything" })),
+      ...(await strandedRules(call, who)),
+      ...held.flatMap((each) => each.remaining ?? []),
+    ],
     ...acknowledged,
     isPending: !dryRun && revokeShared(new PlannedRecords(group.view), leaver).length > 0,
     ...(await identitiesOf(leaver)),
@@ -199,7 +210,7 @@ async function findLeaver(call: AuthorizedCall, who: Who): Promise<Leaver> {
     }
   }
   const providers = (await allOf(view, identityProvider)).map(([{ name }]) => name);
-  return { ...who, call, requests, providers };
+  return { ...who, call, requests, providers, syncs: await listSyncsChosenBy(call, who.holder) };
 }
 
 /** A request is held by a subject. Only its own record has the address of an unrecorded person. */
@@ -215,14 +226,27 @@ function isRequestOf({ holder: own, person }: Who, { holder, requested }: Access
 
 function revokeShared(records: PlannedRecords, leaver: Leaver): Holdings {
   const { person, holder, call } = leaver;
-  const grants = revokeGrants(records, leaver, shared);
-  if (person === undefined) return [...revokeUser(records, leaver), ...grants];
+  const held = [...revokeGrants(records, leaver, shared), ...pauseSyncs(records, leaver)];
+  if (person === undefined) return [...revokeUser(records, leaver), ...held];
   const now = call.deps.clock.now();
   const disabled = idsOf(person).filter((id) => setPersonState(records, id, "disabled", now));
   for (const id of disabled) endPersonSessions(records, id, now);
   const found = person.persons.map((each) => shownPerson(records, person.provider, each));
   const names = found.length > 0 ? found : [holder];
-  return [...named("sign-in and sessions", disabled.length > 0 ? names : []), ...grants];
+  return [...named("sign-in and sessions", disabled.length > 0 ? names : []), ...held];
+}
+
+/**
+ * The leaver may still read a destination that they chose, so it must get no replacement. An owner
+ * who resumes such a sync becomes its creator, and so a later offboarding leaves it running.
+ */
+function pauseSyncs(records: PlannedRecords, { call, syncs }: Leaver): Holdings {
+  return syncs.flatMap((sync) => {
+    const user = findTokenUser(records, sync.folder, sync.name);
+    if (user === undefined || user.disabled) return [];
+    records.put(principals, sync.principal, { ...user, disabled: true });
+    return { kind: "sync (paused)", name: nameSync(call, sync) };
+  });
 }
 
 function revokeUser(records: PlannedRecords, { holder, call, providers }: Leaver): Holdings {

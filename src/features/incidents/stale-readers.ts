@@ -22,6 +22,7 @@ import {
   queryMember,
   chooseActivityQuery,
 } from "../../core/services/reports/member-queries.ts";
+import { limitToOwned } from "../../core/services/reports/owner-view.ts";
 import { Chains, present, type Chain } from "../undo/api.ts";
 import { togetherMs } from "./shared/questions.ts";
 
@@ -94,7 +95,8 @@ async function findReads(
   const byPerson = new Map<string | undefined, Activity[]>();
   const query = chooseActivityQuery(call);
   const scanNode = async (nodeId: NodeId, secretName: string): Promise<boolean> => {
-    const filter = { view: "reads", secretName, since: new Date(since).toISOString() } as const;
+    const start = new Date(limitToOwned(call, secretName, since)).toISOString();
+    const filter = { view: "reads", secretName, since: start } as const;
     for (let from: TrailCursor | undefined; ;) {
       const bounds = { maxMs: memberWaitMs(call) / 4, maxBytes: maxPageBytes };
       if (bounds.maxMs < minScanMs) return false;

@@ -18,6 +18,7 @@ import {
   missingNode,
   queryMember,
 } from "../../core/services/reports/member-queries.ts";
+import { limitToOwned } from "../../core/services/reports/owner-view.ts";
 import { activityFilterOf, allRegions, parseWho } from "../../core/services/prediction/who.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { sessionsEndedAt } from "./ended-sessions.ts";
@@ -25,7 +26,8 @@ import { sessionsEndedAt } from "./ended-sessions.ts";
 type Position = readonly (readonly [NodeId, TrailCursor?])[];
 
 export const summarizeAudit: Handler<"SummarizeAudit"> = async (call, request) => {
-  const { who, secretName, view = "reads", since = 0, nextToken } = request;
+  const { who, secretName, view = "reads", nextToken } = request;
+  const since = limitToOwned(call, secretName, request.since ?? 0);
   const { principal, person } =
     who === undefined ? {} : activityFilterOf(call, parseWho(call, who));
   const filter = { view, secretName, principal, person, since: new Date(since).toISOString() };
@@ -50,7 +52,11 @@ export const summarizeAudit: Handler<"SummarizeAudit"> = async (call, request) =
   return {
     activities: found
       .flatMap(({ activities }) => activities)
-      .map((each) => ({ ...each, lastDate: optionalTime(each.lastDate) })),
+      .map((each) => ({
+        ...each,
+        firstDate: optionalTime(each.firstDate),
+        lastDate: optionalTime(each.lastDate),
+      })),
     nextToken: next.length === 0 ? undefined : sealPosition(call, listing, next),
     missingNodes: results.flatMap(({ nodeId, result }) =>
       typeof result === "string" ? [missingNode(nodeId, result)] : [],

@@ -13,11 +13,11 @@ import { mayRead, valueOf, type OpenedValue } from "../../core/services/exposure
 import { type SecretRecord, currentLabel } from "../../core/secrets/secret.ts";
 import { referencesIn } from "../environments/api.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
-import { plainTag, autoMark, markIn } from "../../contract/sensitive.ts";
+import { autoMark, markIn } from "../../contract/sensitive.ts";
+import { findVersionMark } from "../../core/services/secrets/version-marks.ts";
 import { concernsDefinition, isMarkedAsDefinition } from "../../contract/environment-definition.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { historyOf } from "../../core/machine/history-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { absoluteId, folderOf } from "../../contract/references.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
@@ -35,6 +35,8 @@ import { maxSessionChainMs } from "./shared/role-sessions.ts";
 export type Evidence = NonNullable<
   NonNullable<ResponseOf<"CompareVersions">["versions"]>[number]["evidence"]
 >;
+
+const soleReference = /^\{\{[ \t]*holdfast:[^{}]*\}\}$/;
 
 /** Collects the evidence for one call. The caller must be allowed to describe each secret. */
 export class EvidenceReader {
@@ -76,6 +78,9 @@ export class EvidenceReader {
       ...examineTokens(call, value),
       logins: findReferencedLogins(call, secret, versionId, value),
     };
+    // A variable that is only a reference holds a name too. Its target has a row if it was read.
+    const isName = soleReference.test(value.text ?? "") && value.parts.length === 0;
+    if (isName && fromText && fromText.logins.length === 0) return { kind: "definition" };
     if (isSetting(call, secret, versionId, value)) {
       return { kind: "setting", why: explainSetting(secret), ...fromText };
     }
@@ -108,13 +113,7 @@ function hasSecondCredential({ text, parts }: OpenedValue): boolean {
   );
 }
 
-/**
- * Returns whether the version is a setting, which means that no part of it is sensitive.
- *
- * A person can declare a secret a setting with the tag `holdfast:plain`. That declaration does not
- * cover versions that were replaced before the tag was set. If `API_KEY` is overwritten with
- * "unused" and then tagged, the old key is still a credential.
- */
+/** Returns whether the version is a setting, which means that no part of it is sensitive. */
 function isSetting(
   { deps }: OperationCall,
   secret: SecretRecord,
@@ -124,13 +123,7 @@ function isSetting(
   const mark = markIn(secret.tags);
   if (parts.some(({ kind }) => kind !== "plain")) return false;
   if (mark === undefined) return parts.length > 0;
-  if (mark === autoMark || secret.labels.get(currentLabel) === versionId) return true;
-  const { entries } = historyOf(deps.group.view, secret);
-  const replacedAt = entries.findLastIndex(({ labels }) =>
-    labels?.some(([label, from]) => label === currentLabel && from === versionId),
-  );
-  const markedAt = entries.findLastIndex(({ tagKeys }) => tagKeys?.includes(plainTag));
-  return replacedAt > markedAt;
+  return mark === autoMark || findVersionMark(deps.group.view, secret, versionId) === mark;
 }
 
 /** Without a mark, only an empty value counts as a setting. */

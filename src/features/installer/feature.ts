@@ -1,7 +1,5 @@
 // Every node hands out the command line of its own version: a script, and the files that it needs.
-import { readFile } from "node:fs/promises";
-import { join } from "node:path";
-import { packageFolder, packageVersion, runningExecutable } from "../../base/package-folder.ts";
+import { packageVersion, readPackageFile, runningExecutable } from "../../base/package-folder.ts";
 import { installScriptPath } from "../../contract/install-line.ts";
 import { defineFeature, type NodeParts, type Running } from "../../core/feature/feature.ts";
 import { OfferedFiles, type FileSources } from "./offered-files.ts";
@@ -23,16 +21,17 @@ interface Node extends NodeParts<Settings> {
 
 export const installer = defineFeature({
   name: "installer",
+  dependents: {},
   start(node: Node): Running {
     const { configuration, consoleSettings, grpcPort, clock, log, metrics } = node;
     if (!configuration.installer.enabled) return {};
     const version = packageVersion();
-    const archive = join(packageFolder(), "dist/holdfast-cli.tar.gz");
+    const readArchive = (): Buffer => readPackageFile("dist/holdfast-cli.tar.gz");
     const { folder } = configuration.installer;
-    const files = new OfferedFiles({ version, archive, own: findOwnExecutable(), folder }, log);
+    const files = new OfferedFiles({ version, readArchive, own: findOwnExecutable(), folder }, log);
     let template: string | undefined;
     const writeScript = async (host: string): Promise<string> => {
-      template ??= await readFile(join(packageFolder(), "dist/bundled/install.sh"), "utf8");
+      template ??= readPackageFile("dist/bundled/install.sh").toString();
       const server =
         configuration.console.url === undefined
           ? originNamedBy(host, configuration.hostNames)

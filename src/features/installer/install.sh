@@ -7,6 +7,8 @@
 # brace on the last line, so a copy that was cut short does nothing.
 {
 set -eu
+# Root installs for every user, also under a strict umask. The user's settings get their own.
+umask 022
 
 # The node fills in these values. Each line of `files` has a platform, a checksum and a name.
 version='' server='' grpc_port='' files=''
@@ -78,10 +80,9 @@ is_github_job() {
 }
 
 choose_folders() {
-  : "${HOME:?holdfast installer: HOME is not set.}"
-  if [ -z "$prefix" ]; then
-    if is_system_wide; then prefix=/usr/local; else prefix=$HOME/.local; fi
-  fi
+  if [ -z "$prefix" ] && is_system_wide; then prefix=/usr/local; fi
+  [ -n "$prefix${HOME:-}" ] || fail "HOME is not set. Name a folder with: sh -s -- --prefix DIR"
+  prefix=${prefix:-$HOME/.local}
   case $prefix in /*) ;; *) prefix=$PWD/$prefix ;; esac
   # A line break would add a line to GITHUB_PATH, and a colon would split the PATH.
   case $prefix in *[[:cntrl:]:]*) fail "The folder $prefix cannot be on the PATH." ;; esac
@@ -255,6 +256,11 @@ prepare_command() {
   if find_file "$platform"; then
     ! prepare unpack_executable || return 0
     problem="The executable does not run here as version $version ($printed)"
+    case $printed in *libatomic*)
+      has_supported_node || fail "The executable needs the library libatomic. Install it, as" \
+        "with \"apt-get install libatomic1\" or \"dnf install libatomic\", and run this again."
+      ;;
+    esac
   fi
   find_file javascript || fail "$problem, and the server lacks the command as JavaScript."
   has_supported_node || fail "$problem, and this machine has no supported Node.js." \
@@ -272,25 +278,24 @@ keep_ca() {
 }
 
 replace_file() {
-  if ! { (umask 077 && mkdir -p "${1%/*}") && cat >"$1.$$" && mv -f "$1.$$" "$1"; }; then
-    rm -f "$1.$$"
-    fail_to_write "${1%/*}"
-  fi
+  (umask 077 && mkdir -p "${1%/*}") && cat >"$1.$$" && mv -f "$1.$$" "$1" && return 0
+  rm -f "$1.$$"
+  return 1
 }
 
-# `holdfast login` reads this file (src/cli/core/installed-from.ts).
+# `holdfast login` reads this file (src/cli/core/installed-from.ts). The command works without it.
 remember_server() {
   case ${XDG_CONFIG_HOME:-} in
     /*) settings=$XDG_CONFIG_HOME/holdfast ;;
-    *) settings=$HOME/.config/holdfast ;;
+    *) settings=${HOME:+$HOME/.config/holdfast} ;;
   esac
-  keep_ca "$settings/ca"
-  printf '%s\n' "$server" "${kept_ca##*/}" | replace_file "$settings/installed-from"
+  [ -n "$settings" ] && keep_ca "$settings/ca" &&
+    printf '%s\n' "$server" "${kept_ca##*/}" | replace_file "$settings/installed-from"
 }
 
 # A variable that the workflow has set itself stays as it is.
 configure_github_job() {
-  keep_ca "${RUNNER_TEMP:-$lib}"
+  keep_ca "${RUNNER_TEMP:-$lib}" || fail_to_write "${RUNNER_TEMP:-$lib}"
   say "$bin" >>"$GITHUB_PATH"
   [ -n "${HOLDFAST_ENDPOINT:-}" ] || say "HOLDFAST_ENDPOINT=$host:$grpc_port" >>"$GITHUB_ENV"
   if [ -n "$kept_ca" ] && [ -z "${HOLDFAST_CA_FILE:-}" ]; then
@@ -322,7 +327,9 @@ say_next_steps() {
     say "Put it on your PATH, here and in your shell's start-up file:"
     say "  export PATH='$(say "$bin" | sed "s/'/'\\\\''/g")':\"\$PATH\""
   fi
-  if [ -e "$settings/profiles.json" ]; then
+  if [ -z "$settings" ]; then
+    say "To sign in, run: holdfast login $server${ca_file:+ --ca-file FILE}"
+  elif [ -e "$settings/profiles.json" ]; then
     say "Your logins are unchanged. If none is for this server, run: holdfast login $server --profile NAME"
   else
     say "To sign in to $server, run: holdfast login"
@@ -335,7 +342,7 @@ check_tools
 choose_folders
 copy_ca
 prepare_command
-if is_github_job; then configure_github_job; else remember_server; fi
+if is_github_job; then configure_github_job; else remember_server 2>/dev/null || settings=''; fi
 replace_command
 say "Installed holdfast $version as $bin/holdfast"
 remove_old_copies || true

@@ -4,9 +4,8 @@
 //   GET /install/CHECKSUM/NAME    a file, if this node has it with exactly that checksum
 //
 // Anyone may call them, so they must leave the node's CPU, memory and network to its reads. A file
-// is streamed from disk, and all downloads share one rate of bytes. A request beyond a limit gets
+// is streamed in chunks, and all downloads share one rate of bytes. A request beyond a limit gets
 // 429 instead of a place in a queue, and the script tries again.
-import { createReadStream } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -105,7 +104,7 @@ export class InstallerRoutes {
     }
   }
 
-  async #stream({ path, bytes }: OfferedFile, response: ServerResponse): Promise<void> {
+  async #stream({ open, bytes }: OfferedFile, response: ServerResponse): Promise<void> {
     const { limits, onLimit } = this.#deps;
     const ending = new AbortController();
     const expire = (): void => {
@@ -128,7 +127,7 @@ export class InstallerRoutes {
     response.flushHeaders();
     try {
       await pipeline(
-        createReadStream(path, { end: bytes - 1, highWaterMark: 128 * 1024 }),
+        open(),
         async function* (chunks: AsyncIterable<Buffer>) {
           for await (const chunk of chunks) {
             await waitForBytes(chunk.length);

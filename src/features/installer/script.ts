@@ -10,7 +10,7 @@ export interface ScriptValues {
   /** Without it, the script asks for `--server`. */
   readonly server: string | undefined;
   readonly grpcPort: number;
-  readonly files: readonly OfferedFile[];
+  readonly files: readonly Omit<OfferedFile, "open">[];
 }
 
 const placeholder = "version='' server='' grpc_port='' files=''";

@@ -15,12 +15,13 @@ import { mayHaveUsers, readLease } from "./read-lease.ts";
 import { findSecret } from "../../core/services/secrets/find-secret.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { definitionOf } from "./lease-definition.ts";
+import { definitionOf, listLeasedSecrets } from "./lease-definition.ts";
 import { exposedLoginsAt } from "./lease-store.ts";
-import { listAbsentKeys, mapToSuperusers } from "./superuser-needs.ts";
+import { listAbsentKeys } from "./superuser-needs.ts";
 
 export const leases = defineFeature({
   name: "leases",
+  dependents: { lease: listLeasedSecrets },
   needs: [rotation],
   requirements: leaseRequirements,
   tables: leaseTables,
@@ -60,7 +61,6 @@ function leasedKind(all: Leases): SecretKind {
     owningService: leaseService,
     read: readLease.bind(undefined, all.issue.bind(all)),
     absentKeys: listAbsentKeys,
-    listSuperusers: async () => mapToSuperusers(services, await all.leasedSecrets()),
     isInUse,
     async release(call, secret) {
       await all.clear(call.caller, secret);

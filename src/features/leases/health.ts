@@ -9,13 +9,17 @@ import {
   withoutPeriod,
 } from "../../contract/health/finding.ts";
 import { allOf } from "../../core/services/all-records.ts";
+import { checkSuperusers } from "../../core/services/secrets/superusers.ts";
 import { leaseTables } from "./tables.ts";
 import { type Scan, type Condition, isoTime } from "../../core/services/conditions.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { isOnHold } from "../../core/storage/recovery-hold.ts";
 
 export const leaseChecks: Checks<"leases"> = async ({ deps }) => ({
-  leases: [[...(await failingLeases(deps)), heldLeases(deps)], "No leased secret is failing."],
+  leases: [
+    [...(await failingLeases(deps)), ...(await checkSuperusers(deps, "lease")), heldLeases(deps)],
+    "No leased secret is failing.",
+  ],
 });
 
 function heldLeases({ group }: ServiceDeps): Problem | undefined {

@@ -8,6 +8,8 @@ import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import { decryptValue } from "../../core/services/keys/stored-value.ts";
 import { owningServiceOf } from "../../core/secrets/owning-service.ts";
+import type { QueryView } from "../../core/machine/state-view.ts";
+import { listIndexed } from "../../core/services/walk-secrets.ts";
 
 export interface LeaseDefinition {
   readonly format: 1;
@@ -49,4 +51,14 @@ export function definitionOf(deps: ServiceDeps, secret: SecretRecord): LeaseDefi
   const { masterarn } = definition;
   const local = arnIn(masterarn, secretRegionIn(masterarn) ?? "", deps.identity.region);
   return { ...definition, masterarn: local };
+}
+
+/** Yields the leased secrets, with those that are scheduled for deletion. */
+export async function* listLeasedSecrets(view: QueryView): AsyncGenerator<SecretRecord> {
+  // A further tag whose value begins like the service's name would repeat a secret.
+  const seen = new Set<string>();
+  for await (const secret of listIndexed(view, "tag-value", leaseService)) {
+    if (isLeased(secret) && secret.versions.size > 0 && !seen.has(secret.name)) yield secret;
+    seen.add(secret.name);
+  }
 }

@@ -17,7 +17,7 @@ import { leasedName, type LeaseVersion } from "../../contract/leases.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
 import type { Lease, LeasePerson } from "../../generated/record-types.ts";
 
-export type Holder = Pick<Lease, "principals" | "person">;
+export type Holder = Pick<Lease, "principals" | "person" | "credential">;
 
 export function base36(number: number, length: number): string {
   return number.toString(36).padStart(length, "0").slice(-length);
@@ -51,9 +51,13 @@ export function personKey({ issuer, subject }: LeasePerson): string {
   return personId({ issuer, subject: foldedAddress(subject) });
 }
 
-/** Short hashes can collide, so a record's ID also has a long one. */
+/**
+ * Short hashes can collide, so a record's ID also has a long one. Only the long hash covers the
+ * credential, because another region must recognize the holder in a user's name.
+ */
 const holderPart = memoized((key) => {
-  const [principal = "", ...person] = key.split("\n");
+  const [holder = ""] = key.split("\0");
+  const [principal = "", ...person] = holder.split("\n");
   const hashes = [principal, person.join("\n")].map((each) => shortDigest(digestOf(each)));
   return `${hashes.join("")}.${digestOf(key).slice(0, 32)}`;
 }, maxCachedCallers);
@@ -65,11 +69,12 @@ export function periodPrefix({ hash, expiresAt }: Omit<LeaseVersion, "counter">)
 
 export function leaseRecordId(
   version: Omit<LeaseVersion, "counter">,
-  { principals, person }: Holder,
+  { principals, person, credential }: Holder,
 ): string {
   const [own, starter] = principals.map(({ id, uniqueId }) => uniqueId || id);
   const behind = person ? personKey(person) : (starter ?? "");
-  return periodPrefix(version) + holderPart(`${own ?? ""}\n${behind}`);
+  const holder = `${own ?? ""}\n${behind}`;
+  return periodPrefix(version) + holderPart(credential ? `${holder}\0${credential}` : holder);
 }
 
 /** What a user's name and the ID of its record have in common. */

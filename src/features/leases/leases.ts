@@ -1,10 +1,9 @@
 // The leader's side of all leased secrets. Periods and revocations are separate jobs, and each
 // secret has its own workers, so that a database that hangs delays neither.
 import { RefusedError } from "../../contract/errors/errors.ts";
-import { leaseService, parseLeaseVersion } from "../../contract/leases.ts";
+import { parseLeaseVersion } from "../../contract/leases.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import type { Lease } from "../../generated/record-types.ts";
-import type { IndexedName } from "../../core/machine/state-view.ts";
 import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
 import type { SecretRecord, SecretTarget } from "../../core/secrets/secret.ts";
 import { allOf } from "../../core/services/all-records.ts";
@@ -28,7 +27,7 @@ import { Revoker, type Progress } from "./revoker.ts";
 import { isListening, problemOf, SuperuserSession, type LeaseDeps } from "./superuser.ts";
 import { inTime, Slots } from "./waiting.ts";
 import { leaseTables } from "./tables.ts";
-import { isLeased } from "./lease-definition.ts";
+import { listLeasedSecrets } from "./lease-definition.ts";
 import type { Who } from "../../core/services/prediction/who.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -269,12 +268,9 @@ export class Leases {
     for (const secret of await this.leasedSecrets()) {
       if (secret.deletion !== undefined || isReplica(secret)) continue;
       const { store } = this.of(secret);
-      try {
-        if (store.isOutdated()) await store.advance();
-      } catch (error) {
-        // Such as a disabled key, which must not stop the other secrets.
-        this.#noteFailure(this.#periods, error);
-      }
+      if (this.#periods.isBackingOff(secret.arn)) continue;
+      // An error, such as for a disabled key, must not stop the other secrets.
+      await this.#periods.guard(secret.arn, advanceIfOutdated(store));
     }
   }
 
@@ -282,9 +278,9 @@ export class Leases {
     const { view } = this.deps.services.group;
     for (const secret of await this.leasedSecrets()) {
       const workers = this.of(secret);
-      workers.inProgress ??= workers.revoker
-        .doWhatIsDue()
-        .catch(this.#noteFailure.bind(this, this.#revocations))
+      if (this.#revocations.isBackingOff(secret.arn)) continue;
+      workers.inProgress ??= this.#revocations
+        .guard(secret.arn, workers.revoker.doWhatIsDue())
         .finally(() => (workers.inProgress = undefined));
     }
     for (const [{ name }, hash] of await allOf(view, leaseTables.leaseStatus)) {
@@ -301,28 +297,11 @@ export class Leases {
     }
   }
 
-  #noteFailure(job: BackgroundJob, error: unknown): void {
-    if (error instanceof RefusedError) job.setOutcome({ error: error.refusal.code });
-    else this.deps.onFatal(error);
+  leasedSecrets(): Promise<readonly SecretRecord[]> {
+    return Array.fromAsync(listLeasedSecrets(this.deps.services.group.view));
   }
+}
 
-  async leasedSecrets(): Promise<readonly SecretRecord[]> {
-    const { view } = this.deps.services.group;
-    const range = {
-      index: "tag-value",
-      prefix: leaseService,
-      direction: "ascending",
-      limit: 500,
-    } as const;
-    const found = new Map<string, SecretRecord>();
-    let after: IndexedName | undefined;
-    do {
-      const page = await view.indexed({ ...range, after });
-      for (const secret of page.flatMap(({ name }) => view.secret(name) ?? [])) {
-        if (isLeased(secret) && secret.versions.size > 0) found.set(secret.name, secret);
-      }
-      after = page[range.limit - 1];
-    } while (after !== undefined);
-    return [...found.values()];
-  }
+async function advanceIfOutdated(store: LeaseStore): Promise<void> {
+  if (store.isOutdated()) await store.advance();
 }

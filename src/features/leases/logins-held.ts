@@ -1,6 +1,4 @@
 // What an offboarding, and the revocation of a grant, say about leased logins.
-import type { OperationCall } from "../../core/services/operation-call.ts";
-import { isHeldBy } from "./holders.ts";
 import { Leases } from "./leases.ts";
 import type { Holdings } from "../../core/services/extensions.ts";
 import { nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
@@ -44,8 +42,6 @@ export function loginsHeld(leases: Leases): Holdings {
       };
     },
 
-    outlastingCredentials: (call, principal) => warnOfLogins(leases, call, principal),
-
     // The leader revokes the logins by itself. These are the secrets where that is not enough.
     async outlasting(prefix, shown) {
       const statuses = await allOf(leases.deps.services.group.view, leaseTables.leaseStatus);
@@ -61,31 +57,6 @@ export function loginsHeld(leases: Leases): Holdings {
       });
     },
   };
-}
-
-/** A login belongs to a principal, and not to the credential with which it was read. */
-async function warnOfLogins(
-  leases: Leases,
-  call: OperationCall,
-  holder: string,
-): Promise<readonly string[]> {
-  const isVisible = nameVisibleTo(call);
-  const warnings = new Set<string>();
-  for (const secret of await leases.leasedSecrets()) {
-    for await (const [lease] of leases.of(secret).store.leases()) {
-      if (!isHeldBy({ holder, person: undefined }, lease)) continue;
-      const { name } = secret;
-      const revoke = commandLine("lease revoke", {
-        secret: isVisible(name) ? name : undefined,
-        principal: holder,
-      });
-      warnings.add(
-        `Its leased login from ${isVisible(name) ? name : hidden} outlasts the old credential. If that has leaked, a manager of the secret must end the login once the credential has ended: ${revoke}`,
-      );
-      break;
-    }
-  }
-  return [...warnings];
 }
 
 function creatorOf(deps: ServiceDeps, secret: SecretRecord): Principal | undefined {

@@ -5,6 +5,8 @@ import { parseLeaseVersion } from "../../contract/leases.ts";
 import type { ResponseOf, RequestOf } from "../../contract/operations.ts";
 import type { Lease } from "../../generated/record-types.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
+import { supports } from "../../core/machine/feature-level.ts";
+import { findFirstCredential } from "../../core/services/authorization/effective-policies.ts";
 import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
 import { chooseVersion, type VersionChoice } from "../../core/secrets/queries/get-secret-value.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
@@ -36,7 +38,11 @@ export async function readLease(
   const { versionId, version, labels, period } = choosePeriod(call, secret, choice);
   // A disabled key stops reads, as for any secret.
   openingMaterial(call, version.keyRef);
-  const holder = holderOf(caller.principal);
+  // Each credential has its own login, so that revoking one disturbs no program that has another.
+  const credential = supports(deps.group.view, "loginCredentials")
+    ? (findFirstCredential(caller.principal, deps.access.known) ?? "")
+    : undefined;
+  const holder = { ...holderOf(caller.principal), credential };
   const end = accessEnd(deps, caller, secret, period.expiresAt);
   // No expiry ever moves, so a holder whose access is extended gets another login.
   const expiresAt = end ?? period.expiresAt;

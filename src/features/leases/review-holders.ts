@@ -1,5 +1,5 @@
-// Revokes the logins whose holders have left or have lost their grant, and finds the holders that
-// could no longer read for another reason.
+// Revokes the logins whose holders have left, or have lost their grant or credential. Finds the
+// holders that could no longer read for another reason.
 import type { Principal } from "../../core/access/principal.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { nameHolder } from "../../core/services/authorization/shown-names.ts";
@@ -15,6 +15,7 @@ import { required } from "../../core/services/requirements.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import { callersBehind, leaverTest } from "./holders.ts";
 import { inBatches, type LeaseStore } from "./lease-store.ts";
+import { revokedCredentialTest } from "./revoked-credentials.ts";
 import { leaseTables } from "./tables.ts";
 
 interface Access {
@@ -62,11 +63,12 @@ export async function reviewHolders(store: LeaseStore): Promise<Review> {
   const { services } = store.deps;
   const { secret } = store;
   const hasLeft = await leaverTest(services);
+  const hasRevokedCredential = await revokedCredentialTest(store);
   const withoutAccess = new Set<string>();
   const changed = new Set<string>();
   let nextAt = Infinity;
   await store.revoke((lease) => {
-    if (secret.deletion !== undefined || hasLeft(lease)) return true;
+    if (secret.deletion !== undefined || hasLeft(lease) || hasRevokedCredential(lease)) return true;
     const { mayRead, grantEnds } = accessOf(services, secret, lease);
     const isGranted = grantEnds.length > 0;
     if (!mayRead && !isGranted && lease.isGranted === true) return true;

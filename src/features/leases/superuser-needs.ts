@@ -8,8 +8,6 @@ import { requireSealedValue } from "../../core/services/keys/stored-value.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { openStored } from "../../core/services/secrets/read-secret.ts";
 import { definitionOf } from "./lease-definition.ts";
-import type { ServiceDeps } from "../../core/services/deps.ts";
-import { RefusedError } from "../../contract/errors/errors.ts";
 
 /** A login copies these keys from the superuser's secret. Throws `decryption_failed`. */
 export function listAbsentKeys(
@@ -27,20 +25,4 @@ export function listAbsentKeys(
   const fields = text === undefined ? undefined : jsonFields(text);
   const copied = database === undefined ? ["ssl", "sslrootcert", "dbname"] : ["ssl", "sslrootcert"];
   return copied.filter((key) => fields?.has(key) === false);
-}
-
-/** A leased secret whose own key is unusable gives no login anyway, and is left out. */
-export function mapToSuperusers(
-  deps: ServiceDeps,
-  leased: readonly SecretRecord[],
-): ReadonlyMap<string, string> {
-  const superusers = new Map<string, string>();
-  for (const secret of leased) {
-    try {
-      superusers.set(secret.name, secretNameIn(definitionOf(deps, secret).masterarn));
-    } catch (error) {
-      if (!(error instanceof RefusedError)) throw error;
-    }
-  }
-  return superusers;
 }

@@ -1,6 +1,7 @@
 // Brings the records of one secret in line with its database's users: those that have expired, are
 // gone, were created by another region, or have come back with an older copy of the database.
 import { RotationError } from "../rotation/api.ts";
+import { maxLoginLifeMs } from "../../contract/leases.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
 import { keyReplacement } from "../../core/services/exposure/key-replacement.ts";
 import { expiryIn, isLeasedName, wasGranted } from "./lease-names.ts";
@@ -10,9 +11,6 @@ import type { SuperuserSession } from "./superuser.ts";
 import { leaseTables } from "./tables.ts";
 
 const { lease: leases, leaseRevocation: revocations } = leaseTables;
-
-/** The longest period and the longest grace. */
-const maxLifeMs = 14 * 86_400_000;
 
 export interface Swept {
   readonly active: number;
@@ -97,7 +95,7 @@ async function adopt(store: LeaseStore, unknown: Set<string>): Promise<void> {
   const holderIn = await holderLookup(services);
   const revoked = new Set(store.definition.revoked);
   // The backup's period and grace may not be those under which a later user was created.
-  const exposedUntil = (store.exposedAt ?? -Infinity) + maxLifeMs;
+  const exposedUntil = (store.exposedAt ?? -Infinity) + maxLoginLifeMs;
   for await (const batch of inBatches(unknown)) {
     await store.change((records) => {
       for (const username of batch) {

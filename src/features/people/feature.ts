@@ -16,6 +16,7 @@ export const peopleHandlers = {
 
 export const people = defineFeature({
   name: "people",
+  dependents: {},
   needs: [grants],
   requirements: peopleRequirements,
   start(node: NodeParts) {

@@ -14,6 +14,7 @@ interface Node extends NodeParts {
 
 export const proposals = defineFeature({
   name: "proposals",
+  dependents: {},
   needs: [environments],
   calls: ["environments"],
   requirements: proposalRequirements,

@@ -194,7 +194,8 @@ export function sourcesOf(
 ): VariableOrigin[] {
   if (version === undefined || concernsDefinition(name)) return [];
   const { secretString, secretBinary } = version;
-  return originsIn(prefix, { name, value: secretBinary ? contentOf(secretBinary) : secretString });
+  const value = secretBinary ? contentOf(secretBinary) : secretString;
+  return originsIn(prefix, { name, value, mark: undefined });
 }
 
 export interface Override {

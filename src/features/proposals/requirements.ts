@@ -77,7 +77,11 @@ export function* toPropose(call: CallerInState, secrets: Secrets): Generator<Req
 }
 
 export function maySee(call: CallerInState, { proposed, targets }: StoredProposal): boolean {
-  return isByCaller(call, proposed) || isMet(call, toDescribe(call, targets));
+  const asProposed = (each: Requirement): Requirement =>
+    "action" in each && each.resource
+      ? { ...each, resource: { ...each.resource, asOf: proposed?.at } }
+      : each;
+  return isByCaller(call, proposed) || isMet(call, toDescribe(call, targets).map(asProposed));
 }
 
 /** Returns whether GetProposal would show the proposal to the caller. */

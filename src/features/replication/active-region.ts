@@ -2,10 +2,9 @@
 // that has been down may have been replaced, so its own record of that is not enough. After a start
 // or an outage, a node needs the confirmation of a member that kept serving, or of every standby.
 // Nothing is stored, because a stored confirmation would outlive the outage.
-import { Rounds } from "../../base/rounds.ts";
 import type { ForwardedResponse, ReceivedRequest } from "../../core/consensus/raft-group.ts";
 import type { Activity } from "../../core/feature/feature.ts";
-import { jobCall, type ServiceJobDeps } from "../../core/services/background-job.ts";
+import { BackgroundJob, jobCall, type ServiceJobDeps } from "../../core/services/background-job.ts";
 import { decidesHere } from "../../core/services/regions/identity-home.ts";
 import { memberIds, queryMember, responseOf } from "../../core/services/reports/member-queries.ts";
 import { counterOf } from "../../core/storage/codecs/internal-codec.ts";
@@ -35,9 +34,9 @@ export class ActiveRegion implements Activity {
   readonly #wire: RegionWire;
   /** A node that could not serve for this long has had an outage. An election is shorter. */
   readonly #outageMs: number;
-  readonly #checks: Rounds;
+  readonly #checks: BackgroundJob;
   /** Separate, because a call to an unreachable region must not delay the checks. */
-  readonly #confirmations: Rounds;
+  readonly #confirmations: BackgroundJob;
   #uptime: Uptime = { fromMs: -Infinity, untilMs: -Infinity, isConfirmed: false };
   #lastVerdict = false;
 
@@ -45,15 +44,17 @@ export class ActiveRegion implements Activity {
     this.#node = node;
     this.#wire = wire;
     this.#outageMs = Math.max(minOutageMs, 5 * electionTimeoutMs);
-    const rounds = (round: () => Promise<void>, nextMs: number): Rounds =>
-      new Rounds(node.later, async () => {
-        await round().catch((error: unknown) => {
-          if (!isLinkError(error)) node.onFatal(error);
+    const start = (name: string, work: () => Promise<void>, nextMs: number): BackgroundJob => {
+      const round = async (): Promise<number> => {
+        await work().catch((error: unknown) => {
+          if (!isLinkError(error)) throw error;
         });
         return nextMs;
-      });
-    this.#checks = rounds(() => this.#check(), intervalMs);
-    this.#confirmations = rounds(() => this.#confirm(this.#uptime), Infinity);
+      };
+      return new BackgroundJob(node, { name, round, firstMs: Infinity, maxRetryMs: intervalMs });
+    };
+    this.#checks = start("active-region", () => this.#check(), intervalMs);
+    this.#confirmations = start("active-confirmation", () => this.#confirm(this.#uptime), Infinity);
   }
 
   isActive(): boolean {

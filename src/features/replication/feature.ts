@@ -55,18 +55,19 @@ export type PortRoute = (received: LinkCallReceived) => Promise<Uint8Array> | un
 
 export const replication = defineFeature({
   name: "replication",
+  dependents: {},
   needs: [encryption, environments, people, proposals, rotation],
-  calls: ["applicationKeys", "secretKinds"],
+  calls: ["applicationKeys"],
   requirements: { ...regionRequirements, ...orphanRequirements },
   tables: replicationTables,
   start(node: Node) {
-    const { services, clock, later, onFatal, jobs } = node;
+    const { services, clock, later, onJobError, jobs } = node;
     const regionCaller = new RegionCaller(node.certificates.peer);
     const unchecked = unlessOnHold(regionCaller, services);
     const wire = withLevelCheck(unchecked);
     const service = regionService(node);
     const fetchLatest = createFetchLatest({ service, wire });
-    const linkDeps = { service, wire, clock, later, onFatal, fetchLatest };
+    const linkDeps = { service, wire, clock, later, onJobError, fetchLatest };
     const replicationRules = new ReplicationRules({ ...linkDeps, ...linkFacts(() => links), jobs });
     const links: RegionLinks = new RegionLinks({
       ...linkDeps,

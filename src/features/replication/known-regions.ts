@@ -120,9 +120,8 @@ export function cardFrom(card: Fields<"RegionCard">, own: HomeIdentity, now: Epo
 
 /** A region's local setup, which is not replicated. */
 export interface RegionSetup extends NodeSettings {
+  /** The names of its webhooks. */
   readonly webhooks: readonly string[];
-  /** The digests of their signing keys, by name. */
-  readonly webhookKeys: ReadonlyMap<string, string>;
   /** Each `consoleUrl` that a member reports. */
   readonly consoleUrls: readonly string[];
 }

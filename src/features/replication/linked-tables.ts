@@ -21,6 +21,7 @@ import {
   type SharedTableName,
 } from "../../core/storage/codecs/record-tables.ts";
 import { dropLink } from "./retire-regions.ts";
+import { linkedWebhooks } from "./shared-webhooks.ts";
 import * as encryption from "../encryption/api.ts";
 
 export interface RecordTarget {
@@ -42,6 +43,8 @@ export interface LinkedTable {
   readonly confirm?: LinkedTable["take"];
   /** Whether a follower deletes its record when the source region has none. */
   readonly isRemovable: (target: RecordTarget, content: Uint8Array) => boolean;
+  /** Deletes a record that other records of this region refer to, and updates those. */
+  readonly remove?: (records: PlannedRecords, id: string) => void;
   /** How a deleted record is listed, if its ID says nothing. */
   readonly textOf?: (content: Uint8Array) => string;
   /** Called for a record that a follower keeps although the source region has none. */
@@ -323,6 +326,7 @@ const replicated: Readonly<Record<SharedTableName, LinkedTable>> = {
   sync: syncs,
   person: people,
   retiredRegions,
+  webhook: linkedWebhooks,
 };
 
 export const linkedTables: readonly LinkedTable[] = sharedTableNames.map(

@@ -1,7 +1,9 @@
 // Calls between regions, and their encoding. A node sends them over the network, tests in process.
+import { messageOf } from "../../base/errors.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { OpenError } from "../../core/crypto/open-error.ts";
+import type { JobDeps } from "../../core/services/background-job.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import {
   MalformedBytesError,
@@ -26,7 +28,7 @@ export interface RegionWire {
 
 /**
  * The version of the identity protocol. An increase makes followers receive every record again.
- * Increase it when a table is added to linked-tables.ts.
+ * Increase it when a table is added to linked-tables.ts, unless the source rewrites its records.
  */
 export const identityFormat = 8;
 
@@ -75,6 +77,13 @@ export function isLinkError(error: unknown): boolean {
   return [RefusedError, RegionUnreachable, MalformedBytesError, OpenError].some(
     (kind) => error instanceof kind,
   );
+}
+
+/** Says why a link's work failed. An unexpected error may quote a value, so it is only logged. */
+export function explainLinkFailure(error: unknown, onJobError: JobDeps["onJobError"]): string {
+  if (isLinkError(error)) return messageOf(error);
+  onJobError(error, "replication");
+  return "an internal error, which the leader's log names";
 }
 
 // Undecodable input is rejected as malformed. No field is trusted to have a valid length or range.

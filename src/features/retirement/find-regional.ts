@@ -1,10 +1,12 @@
-// Finds what each region keeps for a folder by itself: proposals, webhooks and replication rules.
+// Finds the proposals, webhooks and replication rules of a folder.
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import { formatPrefix } from "../../contract/name-prefix.ts";
 import { allOf } from "../../core/services/all-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import type { Webhook } from "../../generated/record-types.ts";
 import { isByCaller, mayGetProposal, outcomeOf, proposalTables } from "../proposals/api.ts";
 import { isAllowed } from "./allowed.ts";
-import { toHidden, type Found, type Search } from "./found.ts";
+import { toHidden, type Finder, type Found, type Search } from "./found.ts";
 
 export async function findProposals({ call, folder }: Search): Promise<readonly Found[]> {
   const { group, clock } = call.deps;
@@ -24,8 +26,18 @@ export async function findProposals({ call, folder }: Search): Promise<readonly 
   });
 }
 
-export async function findWebhooks({ call, folder }: Search): Promise<readonly Found[]> {
-  const all = await allOf(call.deps.group.view, recordTables.webhook);
+export const findSharedWebhooks: Finder = (search) =>
+  findWebhooks(search, ({ sharedId }) => sharedId !== undefined);
+
+export const findOwnWebhooks: Finder = (search) =>
+  findWebhooks(search, ({ sharedId }) => sharedId === undefined);
+
+async function findWebhooks(
+  { call, folder }: Search,
+  isWanted: (webhook: Webhook) => boolean,
+): Promise<readonly Found[]> {
+  const stored = await allOf(call.deps.group.view, recordTables.webhook);
+  const all = stored.filter(([webhook]) => isWanted(webhook));
   const isInside = (prefix: string): boolean => prefix.startsWith(folder);
   return all.flatMap(([{ name, secretPrefixes }]): Found | [] => {
     if (!secretPrefixes.some(isInside)) return [];
@@ -47,7 +59,7 @@ export async function findReplicationRules({ call, folder }: Search): Promise<re
   if (!(await isAllowed(call, ["ListProtection", {}]))) return [toHidden("replication_rule")];
   return named.map(({ prefix, tags, to }) => {
     const tag = tags.map(({ key, value }) => `${key}=${value}`);
-    const obstacle = `Remove it with ${quotedCommand("region unprotect", { to, prefix, tag })}.`;
+    const obstacle = `Remove it with ${quotedCommand("region unprotect", { to, prefix: formatPrefix(prefix), tag })}.`;
     return { kind: "replication_rule", title: `${prefix} to ${to}`, obstacle };
   });
 }

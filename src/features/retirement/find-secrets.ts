@@ -2,27 +2,19 @@
 import { quotedCommand, commandLine } from "../../contract/commands/remedy.ts";
 import { definedFolder } from "../../contract/environment-definition.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { folderOf } from "../../contract/references.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import type { IndexPlace } from "../../core/machine/state-view.ts";
-import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
+import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
-import {
-  explicitCopies,
-  homeRegionOf,
-  isHiddenTombstone,
-  isReplica,
-} from "../../core/secrets/placement.ts";
-import { environmentTerm } from "../../core/secrets/queries/index-entries.ts";
+import { explicitCopies, homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { findRetirement } from "../../core/services/authorization/retired-folders.ts";
+import type { Dependent } from "../../core/services/dependents.ts";
+import { findDependentsOf } from "../../core/services/secrets/find-dependents.ts";
 import { kindOf } from "../../core/services/extensions.ts";
 import { mayDescribe } from "../../core/services/listing/visible-secrets.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import {
-  findDefinition,
-  indexedDefinitions,
-  maySeeDefinition,
-  readIndexPage,
-} from "../environments/api.ts";
+import { readIndexPage } from "../environments/api.ts";
 import { toHidden, type Found, type Search } from "./found.ts";
 
 /** Keep this limit in step with docs/reference/limits.md. */
@@ -40,12 +32,7 @@ export async function listSecrets(
     const { entries, isLast } = await readIndexPage(view, "name", folder, after);
     for (const secret of entries.flatMap(({ name }) => view.secret(name) ?? [])) {
       if (isLive(secret)) liveCount += 1;
-      // Of the deleted ones, only those with a policy or with logins still matter.
-      const matters =
-        isLive(secret) || secret.hasResourcePolicy === true || !hasStoredValue(secret);
-      if (matters && secret.name.startsWith(folder) && !isHiddenTombstone(secret)) {
-        secrets.push(secret);
-      }
+      if (secret.name.startsWith(folder) && !isEmptied(secret)) secrets.push(secret);
     }
     if (liveCount > maxSecrets) {
       throw refuseCall("retirement_too_large", { folder, limit: maxSecrets });
@@ -55,7 +42,7 @@ export async function listSecrets(
   }
 }
 
-function isLive({ deletion }: SecretRecord): boolean {
+export function isLive({ deletion }: SecretRecord): boolean {
   return deletion === undefined;
 }
 
@@ -71,6 +58,19 @@ export function findSecrets({ call, secrets, isOnlyRegional }: Search): readonly
     return isLive(secret) ? shown.map((each) => ({ ...each, secretName: secret.name })) : shown;
   });
   return items.sort((one, other) => positionOf(one) - positionOf(other));
+}
+
+/** Finds the secrets that keep their names until their recovery window ends. */
+export function findRetiredSecrets({ call, secrets }: Search): readonly Found[] {
+  const { records } = call.deps.access.known;
+  return secrets
+    .filter((each) => !isReplica(each) && findRetirement(records, each) !== undefined)
+    .map((secret) => {
+      const { name } = secret;
+      const command = commandLine("secret delete", name, { permanently: true });
+      const found = { kind: "retired_secret", title: name, id: name, command } as const;
+      return maySee(call, secret) ? found : toHidden("retired_secret");
+    });
 }
 
 /**
@@ -105,7 +105,7 @@ function describeSecret(call: OperationCall, secret: SecretRecord): readonly Fou
   if (hasAllow(call, secret)) {
     const remedy = isLive(secret)
       ? `An administrator can delete the policy with ${quotedCommand("secret policy delete", name)}.`
-      : `Delete the secret permanently with ${quotedCommand("secret delete", name, { force: true })}.`;
+      : `Delete the secret permanently with ${quotedCommand("secret delete", name, { permanently: true })}.`;
     const obstacle = `Its resource policy would apply to a new secret of that name. ${remedy}`;
     return [{ ...named, kind: "secret", obstacle }];
   }
@@ -141,70 +141,22 @@ function hasAllow({ deps }: OperationCall, { name, hasResourcePolicy }: SecretRe
   return statements.some(({ statement }) => statement.effect === "allow");
 }
 
-/** Returns a sentence for each environment or leased secret outside that needs the folder. */
-export async function findDependents(search: Search): Promise<string[]> {
-  const live = search.secrets.filter(isLive);
-  if (live.length === 0) return [];
-  const environments = await findDependentEnvironments(search, live);
-  const leased = await findDependentLeases(search, live);
-  return [...new Set([...environments, ...leased])];
-}
-
-async function findDependentEnvironments(
-  { call, folder }: Search,
-  live: readonly SecretRecord[],
-): Promise<string[]> {
-  // A secret such as `shop/prod/mail/HOST` is a variable of the folder around it, `shop/prod/`,
-  // unless `shop/prod/mail/` is an environment of its own.
-  const environments = live.filter(definesEnvironment).map(({ name }) => folderOf(name));
-  const isInEnvironment = ({ name }: SecretRecord): boolean =>
-    environments.some((each) => name.startsWith(each));
-  const feedsOuterFolders = !live.every(isInEnvironment);
-  const losesVariables = (source: string): boolean => {
-    const isOuterFolder = source.endsWith("/") && folder.startsWith(source);
-    return source.startsWith(folder) || (isOuterFolder && feedsOuterFolders);
+/** Finds what is outside the folder and needs a part of it. */
+export async function findDependents({
+  call,
+  folder,
+  secrets,
+}: Search): Promise<Pick<ResponseOf<"PlanRetirement">, "dependents" | "hasProtectedDependent">> {
+  const isOutside = ({ name }: Dependent): boolean => !name.startsWith(folder);
+  const live = secrets.filter(isLive).map(({ name }) => name);
+  const outside = (await findDependentsOf(call, live)).filter(isOutside);
+  // A login that loses its superuser may be a variable of a protected environment.
+  const logins = outside
+    .filter(({ kind }) => kind === "rotation" || kind === "lease")
+    .map(({ name }) => name);
+  const indirect = (await findDependentsOf(call, logins, ["environment"])).filter(isOutside);
+  return {
+    dependents: [...new Set(outside.map(({ sentence }) => sentence))],
+    hasProtectedDependent: [...outside, ...indirect].some(({ isProtected }) => isProtected),
   };
-
-  const sentences: string[] = [];
-  for await (const { name } of indexedDefinitions(call.deps.group.view, environmentTerm(""))) {
-    const other = folderOf(name);
-    const sources = findDefinition(call, other)?.definition?.sources;
-    if (sources === undefined || other.startsWith(folder)) continue;
-    const source = [other, ...sources].find(losesVariables);
-    if (source === undefined) continue;
-    sentences.push(
-      maySeeDefinition(call, other)
-        ? describeDependent(other, source)
-        : "An environment that you may not see includes or uses a part of it.",
-    );
-  }
-  return sentences;
-}
-
-/** Finds the leased secrets outside whose superuser's secret is in the folder. */
-async function findDependentLeases(
-  { call, folder }: Search,
-  live: readonly SecretRecord[],
-): Promise<string[]> {
-  const sentences: string[] = [];
-  for (const kind of call.deps.extensions.secretKinds ?? []) {
-    for (const [name, superuser] of await kind.listSuperusers()) {
-      if (name.startsWith(folder) || !live.some((each) => each.name === superuser)) continue;
-      const leased = call.deps.group.view.secret(name);
-      if (leased === undefined || !isLive(leased)) continue;
-      const subject = maySee(call, leased) ? name : "A secret that you may not see";
-      sentences.push(`${subject} leases its logins with a secret of this folder.`);
-    }
-  }
-  return sentences;
-}
-
-function describeDependent(other: string, source: string): string {
-  if (source === other) return `Its secrets are variables of ${other}.`;
-  if (source.endsWith("/")) {
-    const ending = quotedCommand("env update", other, { removeInclude: source });
-    return `${other} includes ${source}. First give it those variables in another way, such as with --include of another folder. Then run ${ending}.`;
-  }
-  const ending = quotedCommand("env update", other, { removeUse: source });
-  return `${other} uses ${source}. First change or unset the variables that refer to it. Then run ${ending}.`;
 }

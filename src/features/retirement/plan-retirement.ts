@@ -21,8 +21,20 @@ import {
   findServiceTokens,
   findSyncs,
 } from "./find-access.ts";
-import { findProposals, findReplicationRules, findWebhooks } from "./find-regional.ts";
-import { findDependents, findSecrets, keepDefinition, listSecrets } from "./find-secrets.ts";
+import {
+  findOwnWebhooks,
+  findProposals,
+  findReplicationRules,
+  findSharedWebhooks,
+} from "./find-regional.ts";
+import {
+  findDependents,
+  findRetiredSecrets,
+  findSecrets,
+  keepDefinition,
+  listSecrets,
+} from "./find-secrets.ts";
+import { findPast } from "./finish-retirement.ts";
 import type { Finder, Found, Search } from "./found.ts";
 import { findRemoval, type Item } from "./shared/removals.ts";
 
@@ -31,21 +43,23 @@ const opensNothing = "It gives no access.";
 
 /**
  * Each kind has its finders, or the reason why it needs none. The order is that of the removal:
- * proposals while their secrets exist, then the secrets, and only then what cannot come back.
+ * proposals while their secrets exist, syncs before they could delete their copies, then the
+ * secrets, and only then the rest of what cannot come back.
  */
 export const finders: Readonly<Record<StateKind, readonly Finder[] | string>> = {
   proposals: [findProposals],
-  secrets: [findSecrets],
-  webhooks: [findWebhooks],
-  rules: [findReplicationRules],
   syncs: [findSyncs],
+  secrets: [findSecrets],
+  webhooks: [findSharedWebhooks],
+  webhookStates: [findOwnWebhooks],
+  rules: [findReplicationRules],
   identities: [findServiceTokens, findPolicies],
   breakGlass: [findBreakGlass],
   grants: [findAccessRequests, findApprovalRules, findGrants],
   leases: "They are found with their secrets.",
   deletions: "They are found with the secrets.",
   batches: opensNothing,
-  history: opensNothing,
+  history: "It is handed to the administrators last, once no secret remains.",
   followUps: opensNothing,
   usage: opensNothing,
   syncStates: opensNothing,
@@ -63,18 +77,22 @@ export const finders: Readonly<Record<StateKind, readonly Finder[] | string>> = 
 };
 
 export const planRetirement: Handler<"PlanRetirement"> = async (call, request) => {
-  const { folder, onlyRegional: isOnlyRegional = false } = request;
+  const { folder, onlyRegional: isOnlyRegional = false, withPast, purge } = request;
   const { clock, accessNotes } = call.deps;
   const date = clock.now();
   const secrets = await listSecrets(call, folder);
   const search = { call, folder, secrets, isOnlyRegional };
-  // Hidden things of one kind have the same title, and so become one item.
-  const items = new Map<string, Item>();
-  for (const kind of Object.keys(finders) as StateKind[]) {
-    for await (const item of findItems(search, kind)) {
-      items.set(`${item.kind} ${item.title} ${item.undoCommand}`, item);
-    }
+  if (purge) {
+    const retired = await findItems(search, "secrets", [findRetiredSecrets]);
+    return { items: removeRepeated(retired), date };
   }
+  const items: Item[] = [];
+  for (const [kind, ofKind] of Object.entries(finders)) {
+    if (typeof ofKind === "string") continue;
+    items.push(...(await findItems(search, kind as StateKind, ofKind)));
+  }
+  const keepsSecret = items.some(({ kind, obstacle }) => kind?.endsWith("secret") && obstacle);
+  if (withPast && !keepsSecret) items.push(...(await findItems(search, "history", [findPast])));
   const environments = secrets
     .filter((each) => definesEnvironment(each) && maySeeDefinition(call, folderOf(each.name)))
     .map((secret) => ({
@@ -84,18 +102,30 @@ export const planRetirement: Handler<"PlanRetirement"> = async (call, request) =
     }));
   const [, ...linkedRegions] = await allRegions(call);
   const dependents = await findDependents(search);
-  return { items: [...items.values()], environments, dependents, linkedRegions, date };
+  return { items: removeRepeated(items), environments, ...dependents, linkedRegions, date };
 };
 
-async function* findItems(search: Search, kind: StateKind): AsyncGenerator<Item> {
+/** Hidden things of one kind have the same title, and so become one item. */
+function removeRepeated(items: readonly Item[]): Item[] {
+  const byTitle = items.map(
+    (each) => [`${each.kind} ${each.title} ${each.undoCommand}`, each] as const,
+  );
+  return [...new Map(byTitle).values()];
+}
+
+async function findItems(
+  search: Search,
+  kind: StateKind,
+  ofKind: readonly Finder[],
+): Promise<Item[]> {
   const { call, isOnlyRegional } = search;
   const { clock, access, identity } = call.deps;
-  const ofKind = finders[kind];
   const isShared = storedState[kind].scope === "identities";
-  if (typeof ofKind === "string" || (isShared && isOnlyRegional)) return;
+  if (isShared && isOnlyRegional) return [];
   const isElsewhere = isShared && !decidesHere(access.known.records, identity.region);
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
   const staying: string[] = [];
+  const items: Item[] = [];
   for (const find of ofKind) {
     for (const found of await find(search)) {
       if (slices.isOver()) await slices.rest();
@@ -103,12 +133,13 @@ async function* findItems(search: Search, kind: StateKind): AsyncGenerator<Item>
         ? "Another region manages identities. Run this retirement there."
         : (found.obstacle ?? (await findDenial(call, found)) ?? keepDefinition(found, staying));
       if (obstacle !== undefined && found.secretName !== undefined) staying.push(found.secretName);
-      yield {
+      items.push({
         ...without(without(found, "command"), "secretName"),
         ...(obstacle !== undefined && { obstacle }),
-      };
+      });
     }
   }
+  return items;
 }
 
 async function findDenial(call: OperationCall, found: Found): Promise<string | undefined> {

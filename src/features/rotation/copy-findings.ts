@@ -137,5 +137,10 @@ export function fixedUserFinding(location: string, { secret }: RotatedSecret): J
 }
 
 export function gapFinding(why: string): JudgedFinding {
+  return { ...denialFinding(why), isCutShort: true };
+}
+
+/** An owner rarely may read every secret of the region, so this gap is no hazard. */
+export function denialFinding(why: string): JudgedFinding {
   return { verdict: "untried", sentence: `Copies of the credential may be missed: ${why}.` };
 }

@@ -8,6 +8,7 @@ import { rotationHandlers } from "./operations/handlers.ts";
 import { checkHandlers } from "./check-rotation.ts";
 import { functionAt } from "./function-at.ts";
 import { leaversRotations } from "./leavers-rotations.ts";
+import { listScheduled } from "./objection-survey.ts";
 import { rotationMetrics } from "./operations/rotation-counts.ts";
 import type { ServiceJobDeps } from "../../core/services/background-job.ts";
 import type { Log } from "../../core/observability/log.ts";
@@ -17,6 +18,7 @@ import type { RotationEvent } from "./run-rotation.ts";
 
 export const rotation = defineFeature({
   name: "rotation",
+  dependents: { rotation: listScheduled },
   needs: [environments],
   calls: ["otherRegions"],
   requirements: rotationRequirements,

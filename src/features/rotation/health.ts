@@ -8,6 +8,8 @@ import {
   warningOf,
 } from "../../contract/health/finding.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
+import { checkSuperusers } from "../../core/services/secrets/superusers.ts";
+import type { Forecast } from "./objection-survey.ts";
 import type { Wait } from "./rotation-scheduler.ts";
 import { objectionMeanings, type Objection } from "./shared/objections.ts";
 import { describeTakeover } from "./standbys.ts";
@@ -28,7 +30,7 @@ import { isReplica, homeRegionOf } from "../../core/secrets/placement.ts";
 
 export function rotationChecks(scheduler: {
   readonly waiting: ReadonlyMap<string, Pick<Wait, "objection">>;
-  readonly forecasts: ReadonlyMap<string, Objection>;
+  readonly forecasts: ReadonlyMap<string, Forecast>;
   readonly hasFailedSearch?: boolean;
 }): Checks<"rotations" | "deadlines"> {
   return async ({ deps }) => {
@@ -37,9 +39,10 @@ export function rotationChecks(scheduler: {
       ({ secret = "" }) => !waiting.has(secret),
     );
     const coming = [...forecasts].filter(([name]) => !waiting.has(name));
+    const stranded = await checkSuperusers(deps, "rotation");
     const unchecked = scheduler.hasFailedSearch ? [failedSearch] : [];
     return {
-      rotations: [await failedRotations(deps), "No rotation has failed."],
+      rotations: [[...(await failedRotations(deps)), ...stranded], "No rotation has failed."],
       deadlines: [
         [
           ...reportWaiting(waiting),
@@ -86,7 +89,12 @@ function adviseOn(name: string, { code, region }: Objection): string {
   return `Do what ${quotedCommand("rotation check", name)} says.`;
 }
 
-function reportForecast([name, objection]: readonly [string, Objection]): Problem {
+function reportForecast([name, objection]: readonly [string, Forecast]): Problem {
+  if (objection === "check_failed") {
+    const message = `The next rotation of ${name} may fail: its check at the database has failed.`;
+    const remedy = `Do what ${quotedCommand("rotation check", name)} says.`;
+    return { secret: name, ...warningOf(message, remedy) };
+  }
   const outcome = objection.isAdvisory ? "may lock a program out" : "will wait";
   const message = `The next rotation of ${name} ${outcome}: ${objectionMeanings[objection.code].cause}.`;
   return { secret: name, ...warningOf(message, adviseOn(name, objection)) };

@@ -23,11 +23,7 @@ export const leaversRotations: Holdings = {
       else {
         // A role that a user has assumed outlives the user.
         const losesAccess = who.person !== undefined || principal.session === undefined;
-        const flags = { function: rotation.functionArn };
-        const steps = [
-          commandLine("rotation check", name, flags),
-          commandLine("secret rotate", name, flags),
-        ];
+        const steps = [commandLine("secret rotate", name, { function: rotation.functionArn })];
         // An unfinished rotation keeps its settings, and so its principal.
         if (unfinishedVersion(secret)) steps.unshift(commandLine("rotation abandon", name));
         rotations.push({ name, losesAccess, command: steps.join(" && ") });

@@ -11,25 +11,28 @@
 // within a second. The caller's findings are never copied, because they may come from secrets that
 // the owner may not read.
 import { RefusedError } from "../../contract/errors/errors.ts";
-import type { IndexPlace } from "../../core/machine/state-view.ts";
+import type { QueryView } from "../../core/machine/state-view.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
 import { hourMs } from "../../core/secrets/rotation-window.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { BackgroundJob, minIntervalMs, type JobDeps } from "../../core/services/background-job.ts";
-import type { OperationCall } from "../../core/services/operation-call.ts";
+import { listIndexed } from "../../core/services/walk-secrets.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import type { CheckOutcome } from "./check-rotation.ts";
 import { CopyCandidates } from "./copy-candidates.ts";
+import type { Finding } from "./functions/rotation-function.ts";
 import { forecastObjection, isForecast } from "./objections.ts";
 import { authorizedCall, ownCall, type RotationHost } from "./run-rotation.ts";
 import { isOpenObjection, type Objection } from "./shared/objections.ts";
 import { asOwner, waitsForAllObjections, type Subject } from "./subject.ts";
 import { TargetFindings } from "./target-findings.ts";
 
+/** `check_failed` means that the check at the target failed, which may hide an objection. */
+export type Forecast = Objection | "check_failed";
+
 const pollMs = 60_000;
 /** One login may be judged for this long, which allows 20 seconds for each phase of a search. */
 const judgementMs = 120_000;
-const pageLimit = 256;
 
 /** Logins are judged again once a minute, but all of them together no more than once a second. */
 export function rejudgeMs(count: number): number {
@@ -48,7 +51,7 @@ export function subjectOfOwner(host: RotationHost, login: SecretRecord): Subject
 
 export class ObjectionSurvey {
   /** Maps the name of each scheduled login that has an objection to the first of them. */
-  readonly #forecasts = new Map<string, { objection: Objection; revision: number | undefined }>();
+  readonly #forecasts = new Map<string, { objection: Forecast; revision: number | undefined }>();
   /** The logins whose last search has failed. */
   readonly #failed = new Set<string>();
   /** The logins that the next round judges, because a check disagreed with their forecast. */
@@ -75,7 +78,7 @@ export class ObjectionSurvey {
   }
 
   /** Leaves out a login that has changed, as by a repeated set-up, until it is judged again. */
-  get forecasts(): ReadonlyMap<string, Objection> {
+  get forecasts(): ReadonlyMap<string, Forecast> {
     const { view } = this.#host.services.group;
     const current = [...this.#forecasts].filter(
       ([name, { revision }]) => view.secret(name, "once")?.rotation?.revision === revision,
@@ -175,7 +178,7 @@ export class ObjectionSurvey {
     const candidates = new CopyCandidates();
     const names = new Set<string>();
     let hasSetUpLogin = false;
-    for await (const secret of listScheduled(call)) {
+    for await (const secret of listScheduled(call.deps.group.view)) {
       candidates.addLogin(call, secret);
       names.add(secret.name);
       hasSetUpLogin ||= waitsForAllObjections(secret);
@@ -217,15 +220,18 @@ export class ObjectionSurvey {
   async #judge(name: string): Promise<void> {
     const login = this.#host.services.group.view.secret(name, "once");
     const candidates = login && isScheduled(login) ? this.candidatesFor(login) : undefined;
-    const objection =
+    let atTarget: readonly Finding[] = [];
+    const found =
       login &&
       candidates &&
       (await forecastObjection(subjectOfOwner(this.#host, login), {
         functionArn: login.rotation?.functionArn,
         candidates,
-        checkTarget: () => this.#targets.get(login),
+        checkTarget: async () => (atTarget = await this.#targets.get(login)),
       }));
-    if (objection) this.#forecasts.set(name, { objection, revision: login.rotation?.revision });
+    const hasFailed = atTarget.some((each) => each.objection === undefined);
+    const objection = found ?? (hasFailed ? "check_failed" : undefined);
+    if (objection) this.#forecasts.set(name, { objection, revision: login?.rotation?.revision });
     else this.#forecasts.delete(name);
   }
 }
@@ -234,23 +240,7 @@ function isScheduled(secret: SecretRecord): boolean {
   return secret.rotation?.isEnabled === true && secret.deletion === undefined && !isReplica(secret);
 }
 
-async function* listScheduled({ deps, caller }: OperationCall): AsyncGenerator<SecretRecord> {
-  const { view } = deps.group;
-  const slices = new WorkSlices(deps.clock, caller.deadlineMs);
-  const range = {
-    index: "rotation",
-    prefix: "",
-    direction: "ascending",
-    limit: pageLimit,
-  } as const;
-  let after: IndexPlace | undefined;
-  do {
-    const entries = await view.indexed({ ...range, after });
-    for (const { name } of entries) {
-      if (slices.isOver()) await slices.rest();
-      const secret = view.secret(name, "once");
-      if (secret !== undefined && isScheduled(secret)) yield secret;
-    }
-    after = entries[pageLimit - 1];
-  } while (after !== undefined);
+/** Yields the secrets that this region rotates on a schedule, the next due first. */
+export async function* listScheduled(view: QueryView): AsyncGenerator<SecretRecord> {
+  for await (const secret of listIndexed(view, "rotation")) if (isScheduled(secret)) yield secret;
 }

@@ -18,6 +18,7 @@ import { jsonFields, plainValue } from "../../base/json-object.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { awaitsRelink } from "../../core/services/follow-ups.ts";
 import { endpointsOfAliases, engineOf } from "../environments/api.ts";
+import { findStoppedSyncs, markIfProtected } from "./dependents.ts";
 import type { Finding } from "./functions/rotation-function.ts";
 import { currentText, findOtherAddresses, listsAddresses } from "./other-addresses.ts";
 import { findRemainingCopies } from "./remaining-copies.ts";
@@ -61,6 +62,7 @@ const searches = {
   },
   copies: (subject, { functionArn, candidates }) =>
     findRemainingCopies(subject, functionArn, candidates),
+  syncs: findStoppedSyncs,
   standbys: ({ call, login }) => askStandbys(call.deps, login),
 } satisfies Record<string, Search>;
 
@@ -83,12 +85,16 @@ const maxListed = 50;
 /** Returns every finding, for a person to read. */
 export async function judgeRotation(subject: Subject, evidence: Evidence): Promise<Judgement> {
   const atTarget = await searches.target(subject, evidence);
-  const { state, fields, addresses, copies, standbys } = searches;
+  const { state, fields, addresses, copies, syncs, standbys } = searches;
   const others = await Promise.all(
-    [state, fields, addresses, copies, standbys].map((search: Search) => search(subject, evidence)),
+    [state, fields, addresses, copies, syncs, standbys].map((search: Search) =>
+      search(subject, evidence),
+    ),
   );
   const { findings, acceptedKeys } = decide(subject, [...atTarget, ...others.flat()], evidence);
-  const listed = shorten(findings);
+  const listed = await Promise.all(
+    shorten(findings).map((each) => markIfProtected(subject.call, each)),
+  );
   const isStored = subject.waitsForAll && evidence.accept === undefined;
   return { findings: isStored ? await markUnseenByOwner(subject, listed) : listed, acceptedKeys };
 }
@@ -124,9 +130,9 @@ export function findReasonToWait(
   subject: Subject,
   evidence: Evidence,
 ): Promise<Objection | undefined> {
-  const { state, ownAddresses, addresses, copies, target, standbys } = searches;
+  const { state, ownAddresses, addresses, copies, syncs, target, standbys } = searches;
   const order: readonly Search[] = subject.waitsForAll
-    ? [state, standbys, addresses, copies, target, standbys]
+    ? [state, standbys, syncs, addresses, copies, target, standbys]
     : [state, ownAddresses, standbys];
   return findFirstObjection(order, subject, evidence, ({ isAdvisory }) => isAdvisory !== true);
 }
@@ -136,9 +142,9 @@ export function forecastObjection(
   subject: Subject,
   evidence: Evidence,
 ): Promise<Objection | undefined> {
-  const { state, fields, addresses, copies, target } = searches;
+  const { state, fields, addresses, copies, syncs, target } = searches;
   return findFirstObjection(
-    [state, fields, addresses, copies, target],
+    [state, fields, syncs, addresses, copies, target],
     subject,
     evidence,
     isForecast,

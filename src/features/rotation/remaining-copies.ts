@@ -38,6 +38,7 @@ import {
 import { mayRead, valueOf, type OpenedValue } from "../../core/services/exposure/stored-parts.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import {
+  denialFinding,
   fixedUserFinding,
   gapFinding,
   judgeOccurrence,
@@ -75,7 +76,7 @@ export async function findRemainingCopies(
     return isUnread ? [gapFinding("the secret's own value could not be decrypted")] : [];
   }
   // Without this check, a caller could store a guess of the password and see it reported as a copy.
-  if (!mayRead(call, login)) return [gapFinding("you may not read the secret")];
+  if (!mayRead(call, login)) return [denialFinding("you may not read the secret")];
   return new CopySearch(subject, rotated).run(candidates);
 }
 
@@ -156,6 +157,7 @@ class CopySearch {
   readonly #mismatches: JudgedFinding[] = [];
   /** The reasons why the search may have missed a copy. */
   readonly #gaps = new Set<string>();
+  readonly #denials = new Set<string>();
 
   constructor(subject: Subject, rotated: RotatedSecret) {
     this.#subject = subject;
@@ -191,7 +193,11 @@ class CopySearch {
       findings.push(fixedUserFinding(location, this.#rotated));
     }
     findings.sort((one, other) => this.#sortKey(one).localeCompare(this.#sortKey(other)));
-    return [...this.#mismatches, ...findings, ...Array.from(this.#gaps, gapFinding)];
+    const gaps = [
+      ...Array.from(this.#gaps, gapFinding),
+      ...Array.from(this.#denials, denialFinding),
+    ];
+    return [...this.#mismatches, ...findings, ...gaps];
   }
 
   /**
@@ -225,7 +231,7 @@ class CopySearch {
         this.#inspectSecret(secret, value);
       } else {
         const where = this.#isInSameFolder(name) ? "folder" : "region";
-        this.#gaps.add(`you may not read every secret of the ${where}`);
+        this.#denials.add(`you may not read every secret of the ${where}`);
       }
     }
   }
@@ -286,7 +292,7 @@ class CopySearch {
   async #inspectFolder(folder: string, isLate: () => boolean): Promise<Outline | undefined> {
     const outline = isLate() ? undefined : await outlineFolder(this.#subject, folder);
     if (outline === "denied") {
-      this.#gaps.add("you may not read every environment that could use it");
+      this.#denials.add("you may not read every environment that could use it");
       return undefined;
     }
     const logins = outline && findLogins(outline);

@@ -1,7 +1,6 @@
 // The leader's background job that starts due rotations and resumes those in progress. It reads
 // them from an index in the replicated state, ordered by due time, so a new leader continues where
 // the last one stopped, and secrets that are not due cost nothing.
-import { RefusedError } from "../../contract/errors/errors.ts";
 import type { IndexPlace } from "../../core/machine/state-view.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
@@ -21,10 +20,7 @@ import { isOnHold } from "../../core/storage/recovery-hold.ts";
 import { waitsForAllObjections } from "./subject.ts";
 import { hourMs } from "../../core/secrets/rotation-window.ts";
 
-export interface RotationSchedulerDeps extends RotationHost {
-  /** Called when an attempt throws anything other than `RefusedError`. */
-  readonly onFatal: (error: unknown) => void;
-}
+export type RotationSchedulerDeps = RotationHost & JobDeps;
 
 /** Maximum time between scans, because clocks can be adjusted and leaders change. */
 const pollMs = 60_000;
@@ -68,7 +64,7 @@ export class RotationScheduler {
   readonly #survey: ObjectionSurvey;
   readonly logins: LoginChecks;
 
-  constructor(deps: RotationSchedulerDeps & Pick<JobDeps, "jobs">) {
+  constructor(deps: RotationSchedulerDeps) {
     this.#deps = deps;
     // `poll` wakes the job. It counts rotations even while it may not start any.
     const pace = { firstMs: 0, retryMs: restMs, maxRetryMs: restMs };
@@ -120,7 +116,7 @@ export class RotationScheduler {
   }
 
   /** The objections that the next rotations will meet, by the secret's name. */
-  get forecasts(): ReadonlyMap<string, Objection> {
+  get forecasts(): ObjectionSurvey["forecasts"] {
     return this.#survey.forecasts;
   }
 
@@ -195,7 +191,7 @@ export class RotationScheduler {
   #beginInTurn(name: string, signal: AbortSignal): void {
     const { view } = this.#deps.services.group;
     const secret = view.secret(name);
-    if (secret === undefined || isPostponed(view, secret)) return;
+    if (secret === undefined || isPostponed(view, secret) || this.#job.isBackingOff(name)) return;
     if (this.#mustJudge(secret) && !this.#canJudgeNow(secret)) return;
     const place = this.#places.get(name) ?? targetPlace(ownCall(this.#deps), secret);
     if (place === undefined || this.#turns.hasOneFor(place)) this.#begin(secret, place, signal);
@@ -289,14 +285,11 @@ export class RotationScheduler {
 
   #begin(secret: SecretRecord, place: TargetPlace | undefined, signal: AbortSignal): void {
     const { name } = secret;
-    const ended = (nextCheckMs: number): void => {
+    let nextCheckMs = restMs;
+    const attempt = this.#run(secret, signal).then((ms) => (nextCheckMs = ms));
+    const run = this.#job.guard(name, attempt).then(() => {
       this.#turns.end(name);
       this.#job.runIn(nextCheckMs);
-    };
-    const run = this.#run(secret, signal).then(ended, (error: unknown) => {
-      // A `RefusedError`, such as for lost leadership, is not fatal: the leader will retry.
-      if (!(error instanceof RefusedError)) this.#deps.onFatal(error);
-      ended(restMs);
     });
     this.#places.delete(name);
     this.#turns.begin(name, { place, ended: run });

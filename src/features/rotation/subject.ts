@@ -39,6 +39,8 @@ export interface JudgedFinding extends Finding {
   readonly copy?: string;
   /** This names the standby that may have taken the secret over, if the finding is about one. */
   readonly region?: string;
+  /** A search was cut short, and not for lack of a permission. */
+  readonly isCutShort?: true;
   /** An acceptance is stored under this key. By default, the key derives from `acceptAs`. */
   readonly key?: string;
   /** An acceptance under this key covers the finding too. */

@@ -30,7 +30,8 @@ interface Kept {
 
 /**
  * Keeps what each target said to the survey, which may judge a login every minute. That many failed
- * logins could lock the account, so a target is asked once a day, or once an hour while it objects.
+ * logins could lock the account, so a target is asked once a day, or once an hour while it objects
+ * or its check fails.
  */
 export class TargetFindings {
   readonly #host: RotationHost;
@@ -53,7 +54,9 @@ export class TargetFindings {
       return kept.findings;
     }
     const all = await askTarget(this.#host, login, this.#ending.signal);
-    const findings = all.filter(({ objection }) => objection !== undefined);
+    const findings = all.filter(
+      ({ objection, verdict }) => objection !== undefined || verdict === "fails",
+    );
     const expiresMs = clock.monotonicMs() + (findings.length > 0 ? hourMs : dayMs);
     this.#kept.set(login.name, { findings, revision, expiresMs });
     return findings;

@@ -23,6 +23,7 @@ const requirements: RequirementTable<keyof typeof searchHandlers> = {
 
 export const search = defineFeature({
   name: "search",
+  dependents: {},
   requirements,
   start: () => ({ handlers: searchHandlers }),
 });

@@ -31,6 +31,7 @@ const requirements: RequirementTable<ConsoleOperation> = {
 
 export const signIn = defineFeature({
   name: "sign-in",
+  dependents: {},
   // It records each sign-in with NotePeople.
   needs: [people],
   requirements,

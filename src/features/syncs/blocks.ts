@@ -3,6 +3,7 @@
 import { arnSuffix } from "../../base/arn.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
+import { newestEntry } from "../../core/machine/history-records.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
 import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
@@ -15,6 +16,8 @@ import type { Sync } from "../../generated/record-types.ts";
 import { findGrant, findTokenUser } from "../grants/api.ts";
 import { findEntry, toNotAllowed } from "./allowed.ts";
 import { toDelete, toResume, toUpdate } from "./explain.ts";
+
+const maxMoveMs = 300_000;
 
 export interface Place {
   readonly view: Pick<StateView, "record" | "secret">;
@@ -87,6 +90,17 @@ export function findLastingProblem({ view }: Place, sync: Sync): string | undefi
   }
   if (definition.deletion) return `${folder} is deleted. Restore it, or run ${toDelete(sync)}.`;
   return isReplica(definition) ? explainReplica(folder, homeRegionOf(definition)) : undefined;
+}
+
+/**
+ * A switchover moves the secrets and the identities one after the other. In between, the region
+ * that manages identities has only a replica of the environment, which is no failure yet.
+ */
+export function isBeingMoved({ view }: Place, { folder }: Sync, now: number): boolean {
+  const definition = view.secret(definitionName(folder));
+  if (definition === undefined || !isReplica(definition)) return false;
+  const { sentAt = 0 } = recordsIn(view).get(recordTables.identityHome, identityHomeId) ?? {};
+  return now - Math.max(sentAt, newestEntry(view, definition)?.at ?? 0) < maxMoveMs;
 }
 
 /** Only its primary region is certain to have all of an environment. */

@@ -2,6 +2,7 @@
 import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
 import { environments } from "../environments/feature.ts";
 import { grants } from "../grants/feature.ts";
+import { findDependentSyncs } from "./dependents.ts";
 import { syncHandlers } from "./handlers.ts";
 import {
   findExpiringCredentials,
@@ -9,6 +10,7 @@ import {
   isSyncStopped,
   syncChecks,
 } from "./reports.ts";
+import { foreseeProblem } from "./read-copies.ts";
 import { syncRequirements } from "./requirements.ts";
 import { SyncScheduler } from "./scheduler.ts";
 import { createSend } from "./requests/send.ts";
@@ -16,6 +18,7 @@ import { syncTables } from "./tables.ts";
 
 export const syncs = defineFeature({
   name: "syncs",
+  dependents: { sync: findDependentSyncs },
   needs: [grants, environments],
   requirements: syncRequirements,
   tables: syncTables,
@@ -27,7 +30,7 @@ export const syncs = defineFeature({
       hooks: {
         conditions: [findSyncConditions],
         expiries: [findExpiringCredentials],
-        isSyncStopped,
+        syncs: { isStopped: isSyncStopped, findProblem: foreseeProblem },
       },
       poll: () => {
         scheduler.poll();

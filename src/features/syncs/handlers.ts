@@ -3,14 +3,12 @@
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { OperationOf, RequestOf } from "../../contract/operations.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
-import { toReceiver } from "../../core/services/access/credential-receivers.ts";
+import { hasLeft, toReceiver } from "../../core/services/access/credential-receivers.ts";
 import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 import { ownsAnyFolder } from "../../core/services/access/held-grants.ts";
 import { toSyncKey } from "../../core/services/access/sync-records.ts";
 import { readPage } from "../../core/services/all-records.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
-import { stolenNameId } from "../../core/services/exposure/exposed-values.ts";
-import { revealedUntil } from "../../core/services/exposure/key-replacement.ts";
 import type {
   AuthorizedCall,
   HandlersFor,
@@ -28,14 +26,14 @@ import {
   disallowSyncDestination,
   listEntries,
 } from "./allowed.ts";
-import { findLastingProblem } from "./blocks.ts";
+import { findLastingProblem, isPausedByRecovery } from "./blocks.ts";
 import { createSync, toResumed } from "./create-sync.ts";
 import { describeSync, maySeeWhole } from "./describe.ts";
 import { parseDestination } from "./destinations/table.ts";
 import { openCredential, sealCredential } from "./opener.ts";
 import { parseCredential, Planner, rejected, requireAcceptable } from "./plan.ts";
 import type { SyncScheduler } from "./scheduler.ts";
-import { syncTables } from "./tables.ts";
+import { noStatus, syncTables } from "./tables.ts";
 
 interface Named {
   readonly prefix: string;
@@ -64,22 +62,24 @@ export function syncHandlers(scheduler: SyncScheduler): HandlersFor<OperationOf<
       return { sync: await describe(call, sync) };
     },
     async PauseSync(call, request) {
+      const { state } = await describe(call, needOwnSync(call, request));
       await changeShared(call, (records) => {
-        setUserState(records, needSync(records, request), { disabled: true });
+        const sync = needSync(records, request);
+        setUserState(records, sync, { disabled: true });
+        if (state !== "pending") return;
+        // A change from before the pause may be undelivered, so `doctor` must not say "ok".
+        const status = records.get(syncTables.syncStatus, sync.id) ?? noStatus;
+        const { failingSince = call.deps.clock.now() } = status;
+        records.put(syncTables.syncStatus, sync.id, { ...status, failingSince });
       });
       return {};
     },
     async DeleteSync(call, request) {
       const sync = await describe(call, needOwnSync(call, request));
       await changeShared(call, (records) => {
-        const { folder, name, id, createdAt } = needSync(records, request);
-        // Deleting a sync does not revoke its stolen credential, so the checklist keeps the row.
-        if (createdAt <= (revealedUntil(call.deps) ?? -1)) {
-          const recordId = stolenNameId(`sync:${folder}${name}`, id);
-          records.put(recordTables.exposedValue, recordId, { writtenAt: createdAt });
-        }
+        const { folder, name, id } = needSync(records, request);
         const user = findTokenUser(records, folder, name);
-        if (user !== undefined) removeTokenUser(records, user);
+        if (user !== undefined) removeTokenUser(call, records, user);
         records.remove(recordTables.sync, toSyncKey({ folder, name }));
         records.remove(syncTables.syncStatus, id);
       });
@@ -159,9 +159,11 @@ async function update(
   const planned = hasPlan ? await planner.plan(draft, request, before) : undefined;
   if (request.dryRun === true) return { sync: before, plan: planned?.plan };
   if (planned) requireAcceptable(planned, request.planId);
+  const place = { view: call.deps.group.view, region: call.deps.identity.region };
   const sync = await store(call, before, {
     ...fields,
     ...(planned && { consent: planned.consent }),
+    ...(planned && !isPausedByRecovery(place, before) && toResumed(call)),
   });
   return { sync, plan: planned?.plan };
 }
@@ -174,10 +176,13 @@ async function resume(
   const before = needOwnSync(call, request);
   requireWorkable(call, before);
   const planner = new Planner(call, opener, openCredential(call.keyring, before));
-  const planned = await planner.plan(before, request);
+  const planned = await planner.plan(before, { ...request, repairs: true }, before);
   if (request.dryRun === true) return { sync: before, plan: planned.plan };
   requireAcceptable(planned, request.planId);
-  const fields = { ...toResumed(call), consent: planned.consent };
+  // The owner who resumes a leaver's sync becomes responsible for its destination.
+  const isTakeover = before.creator !== undefined && (await hasLeft(call.deps, before.creator));
+  const creator = isTakeover ? toReceiver(call, before.folder) : before.creator;
+  const fields = { ...toResumed(call), creator, consent: planned.consent };
   const sync = await store(call, before, fields, (records, stored) => {
     setUserState(records, stored, { disabled: false });
   });

@@ -13,11 +13,16 @@ import { findEntry } from "./allowed.ts";
 import { Connection, type ConnectionDeps } from "./requests/connection.ts";
 import { parseDestination } from "./destinations/table.ts";
 import { Pacer } from "./requests/pacer.ts";
-import type { Opened } from "./pass.ts";
+import { parseAdopted, type Opened } from "./pass.ts";
+import { findTerm } from "./blocks.ts";
+import { supportsInEveryRegion } from "../../core/services/regions/linked-levels.ts";
 import type { Send } from "./requests/send.ts";
 
 /** `account` is undefined until the destination has named it. */
-export type Address = Pick<Sync, "id" | "folder" | "name" | "destination" | "url" | "ids"> & {
+export type Address = Pick<
+  Sync,
+  "id" | "folder" | "name" | "destination" | "url" | "ids" | "consent"
+> & {
   readonly account: string | undefined;
 };
 
@@ -54,19 +59,21 @@ export class Opener {
     setMaxListeners(0, this.#closing.signal);
   }
 
-  open(
+  async open(
     address: Address,
     credential: string,
-    hooks: Pick<ConnectionDeps, "confirm" | "maxWaitMs">,
-  ): Opened {
+    hooks: Pick<ConnectionDeps, "confirm" | "maxWaitMs" | "deadlineMs">,
+  ): Promise<Opened> {
     const { services, send } = this.#deps;
-    const { clock, access, entropy } = services;
+    const { clock, access, entropy, group, identity } = services;
+    const writer = { sync: address.id, ...findTerm({ view: group.view, region: identity.region }) };
+    const keepsLedgerVariable = !(await supportsInEveryRegion(group.view, "syncRecords"));
     const { kind, parts } = parseDestination(address.destination);
     const key = toAccountKey(address);
     const pacer = this.#pacers.get(key) ?? new Pacer(clock, kind.rateLimits);
     this.#pacers.set(key, pacer);
     const connection = new Connection({
-      title: kind.title,
+      ...kind,
       credentialId: digestOf(credential),
       ca: findEntry(access.known.records, address)?.caCertificates,
       signal: this.#closing.signal,
@@ -83,10 +90,13 @@ export class Opener {
       ids: address.ids,
       credential,
       connection,
-      sync: { id: address.id, title },
+      writer,
+      title,
+      adopted: parseAdopted(address.consent),
+      keepsLedgerVariable,
       uuid: () => entropy.uuid(),
     });
-    return { kind, store, connection };
+    return { kind, store, connection, writer };
   }
 
   /** Forgets the accounts that no sync has, and to which no recent request has gone. */

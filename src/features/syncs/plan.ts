@@ -4,20 +4,25 @@ import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
+import { isSelected } from "../../core/services/access/sync-records.ts";
+import { supportsInEveryRegion } from "../../core/services/regions/linked-levels.ts";
 import { requireNotOnHold } from "../../core/storage/recovery-hold.ts";
 import type { Sync, SyncConsent } from "../../generated/record-types.ts";
 import { findMissingSources } from "../grants/api.ts";
 import { findEntry, toNotAllowed } from "./allowed.ts";
-import { findTerm } from "./blocks.ts";
 import { SyncError } from "./requests/connection.ts";
-import { compare, findStop, type Comparison } from "./decide.ts";
+import { compare, findStop, listRenamed, type Comparison } from "./decide.ts";
 import type { Copy } from "./destinations/destination.ts";
 import type { Identity } from "./destinations/destination.ts";
 import { parseDestination } from "./destinations/table.ts";
 import { explainStop, needsAdoption } from "./explain.ts";
+import { parseLedger } from "./destinations/ledger.ts";
+import { findUnaccepted, findVanished, type Exposure } from "./exposures.ts";
+import { readStatus } from "./tables.ts";
 import type { Address, Opener } from "./opener.ts";
 import { toLedgerId, toSituation, type Opened } from "./pass.ts";
 import { readSource, type Source } from "./read-copies.ts";
+import { findPlanHazards } from "./shared/plan-hazards.ts";
 import { listNames } from "./shared/words.ts";
 import { oldPasswordWarning } from "../environments/api.ts";
 
@@ -30,6 +35,14 @@ export interface Planned {
 
 /** A call cannot wait for the rate limits for longer than this. */
 const maxWaitMs = 3_000;
+const replyMs = 1_000;
+
+interface Choices {
+  readonly adopt?: boolean | undefined;
+  readonly selection?: object | undefined;
+  /** The plan also creates again what should be readable at the destination, and is not. */
+  readonly repairs?: true;
+}
 
 export function rejected(problem: string): RefusedError {
   return refuseCall("sync_rejected", { problem });
@@ -56,87 +69,155 @@ export class Planner {
   }
 
   async identify(address: Address): Promise<Identity> {
-    const { account, ids } = await this.#open(address).store.identify().catch(reject);
+    const { store } = await this.#open(address);
+    const { account, ids } = await store.identify().catch(reject);
     return { account: account.toLowerCase(), ids };
   }
 
-  /** A new credential must lead to the same destination, and be able to list it. */
+  /** A new credential must lead to the same destination, and have the permissions there. */
   async verify(sync: Sync): Promise<void> {
     if ((await this.identify(sync)).ids.join() !== sync.ids.join()) {
       throw rejected(
         `With this credential, ${sync.destination} is another destination than the sync's. A sync cannot move, so create another.`,
       );
     }
-    await this.#open(sync).store.observe().catch(reject);
+    const { store } = await this.#open(sync);
+    await store.observe(undefined).catch(reject);
+    await tryPermissions(store);
   }
 
-  /** `stored` is the sync before a change of its selection. */
-  async plan(
-    sync: Sync,
-    { adopt = false }: { readonly adopt?: boolean | undefined },
-    stored = sync,
-  ): Promise<Planned> {
+  /** `stored` is the sync before this change, unless it is new. */
+  async plan(sync: Sync, choices: Choices, stored?: Sync): Promise<Planned> {
     const call = this.#call;
-    const { group, identity } = call.deps;
-    const { kind, store } = this.#open(sync);
+    // An earlier consent must not decide what this plan shows.
+    const fresh = { ...sync, consent: undefined };
+    const opened = await this.#open(fresh);
+    const { kind, store } = opened;
     const source = await readSource(call, sync).catch(reject);
-    const observation = await store.observe().catch(reject);
-    const term = findTerm({ view: group.view, region: identity.region });
-    const task = { source, writer: { sync: sync.id, ...term } };
-    const comparison = compare(toSituation({ ...task, sync }, store, observation));
-    // The ledger describes the stored selection. A newly selected variable is old and has no entry
-    // there, which would look like a lost change.
-    const copied = stored === sync ? source : await readSource(call, stored).catch(() => source);
-    const { isAhead } = compare(toSituation({ ...task, source: copied, sync }, store, observation));
-    const { created, changed, foreign, deleted, leftAlone } = comparison;
-    const stamps = foreign.map(({ name }) => `${name} ${observation.entries.get(name)?.stamp}`);
+    const status = readStatus(call.deps.group.view, sync);
+    const remembered = parseLedger(status.ledger);
+    const vanished = findVanished(sync, source.variables, status);
+    const observation = await store.observe(remembered).catch(reject);
+    const untried = stored === undefined ? await tryPermissions(store) : [];
+    const toState = (each: Sync) =>
+      toSituation({ sync: each, source, remembered, vanished }, opened, observation);
+    const comparison = compare(toState(fresh));
+    const { created, changed, foreign, deleted, leftAlone, isAhead } = comparison;
+    const unreadable = store.listUnreadable?.(source.copies) ?? [];
+    const recreated = choices.repairs ? unreadable.filter((it) => comparison.owned.has(it)) : [];
+    const abandoned = leftAlone.filter(
+      (name) => observation.ledger?.names.has(name) && !comparison.kept.includes(name),
+    );
+    // A later writer of this sync is overruled in all that it has written.
+    const taken = [...namesOf(foreign), ...(observation.ledger?.sync === sync.id ? abandoned : [])];
+    const stamp = (name: string): string => `${name} ${observation.entries.get(name)?.stamp}`;
     const ledgerId = toLedgerId(observation);
-    const consent = { ...term, ledgerId, adopts: adopt, adopted: adopt ? stamps : [] };
-    const stop = findStop(
-      toSituation({ ...task, sync: { consent } }, store, observation),
-      comparison,
-    );
-    const unknown = [...sync.only, ...sync.except].filter(
-      (each) => !source.variables.includes(each),
-    );
-    const problem = kind.findProblem(source.copies, observation);
-    const grant = { level: "read", prefix: sync.folder };
+    const exposed = source.exposures.map(({ id }) => id);
+    const consent = {
+      region: opened.writer.region,
+      epoch: opened.writer.epoch,
+      ledgerId,
+      adopts: choices.adopt === true,
+      adopted: [...(choices.adopt ? taken : []), ...deleted, ...recreated].map(stamp),
+      exposed,
+      at: source.date,
+    };
+    const stop = findStop(toState({ ...sync, consent }), comparison);
+    const named = choices.selection ? [...sync.only, ...sync.except] : [];
+    const renamed = stored && listRenamed(toState(stored), comparison);
+    const facts = {
+      isAhead,
+      unknown: named.filter((each) => !source.variables.includes(each)),
+      ...listSurprises(source, sync, stored, renamed),
+    };
+    const problem = kind.findProblem(source.copies, observation.entries);
+    const rewritten = new Set([...namesOf(changed), ...recreated]);
+    const shown = [ledgerId, ...taken.map(stamp), "", ...deleted.map(stamp), "", ...exposed];
     const plan = {
-      id: digestOf([ledgerId, ...stamps, "", ...deleted].join("\n")).slice(0, 32),
+      id: digestOf(shown.join("\n")).slice(0, 32),
       created: namesOf(created),
-      changed: namesOf(changed),
+      changed: [...rewritten].sort(),
       adopted: namesOf(foreign),
       deleted,
       // The keys of another's secret may be a part of its value.
       leftAlone: "replace" in store ? [] : leftAlone.toSorted(),
-      unchanged: source.copies.length - created.length - changed.length - foreign.length,
+      unchanged: source.copies.length - created.length - rewritten.size - foreign.length,
       problem: problem
         ? `${problem} To leave a variable out, add --except.`
         : stop && explainStop(stop, sync, "plan"),
       needsAdoption: problem === undefined && stop !== undefined && needsAdoption(stop),
+      ...facts,
       warnings: [
-        ...(unknown.length > 0 ? [`${sync.folder} has no variable ${listNames(unknown)}.`] : []),
-        ...warnOfEnvironment(source, { ...comparison, isAhead }),
-        ...warnOfAbandoned(leftAlone.filter((name) => observation.ledger?.names.has(name))),
+        // A client of 0.9.0 knows no hazards.
+        ...findPlanHazards(facts).map(({ message }) => message),
+        ...untried,
+        ...warnOfNames(source, comparison, { abandoned, recreated }),
+        ...(store.listOverrides?.(source.copies) ?? []),
         ...kind.warn(source.copies, parseDestination(sync.destination).parts),
       ],
-      missingShares: (await findMissingSources(call, grant)).missingShares.filter(({ folder }) =>
-        sync.folder.startsWith(folder),
-      ),
+      missingShares: await listMissingShares(call, sync),
     };
-    return { plan, consent };
+    const isStorable = await supportsInEveryRegion(call.deps.group.view, "syncRecords");
+    return { plan, consent: isStorable ? consent : { ...consent, exposed: [], at: undefined } };
   }
 
-  #open(address: Address): Opened {
-    const { group, access } = this.#call.deps;
+  /**
+   * The requests end before the call's deadline, so that its caller learns which host is silent.
+   */
+  #open(address: Address): Promise<Opened> {
+    const { deps, caller } = this.#call;
     return this.#opener.open(address, this.#credential, {
       maxWaitMs,
+      deadlineMs: caller.deadlineMs - replyMs,
       confirm: async (kind) => {
         if (kind === "write") throw new Error("A plan never writes.");
-        requireNotOnHold(group.view);
-        if (findEntry(access.known.records, address) === undefined) throw toNotAllowed(address);
+        requireNotOnHold(deps.group.view);
+        const { records } = deps.access.known;
+        if (findEntry(records, address) === undefined) throw toNotAllowed(address);
       },
     });
+  }
+}
+
+async function listMissingShares(call: OperationCall, { folder: prefix }: Sync) {
+  const { missingShares } = await findMissingSources(call, { level: "read", prefix });
+  return missingShares.filter(({ folder }) => prefix.startsWith(folder));
+}
+
+/** An owner who adds a variable to `--only` asks for its value, whatever that is built from. */
+function listSurprises(
+  { exposures, secrets }: Source,
+  sync: Sync,
+  stored: Sync | undefined,
+  renamed: readonly string[] = [],
+) {
+  const accepted =
+    stored && new Set(exposures).difference(new Set(findUnaccepted(stored, exposures)));
+  const wasCopied = (name: string): boolean => stored !== undefined && isSelected(stored, name);
+  const list = (wanted: Exposure["reason"]): string[] => {
+    const found = exposures.filter(
+      (each) => each.reason === wanted && !(wasCopied(each.name) && accepted?.has(each)),
+    );
+    return [...new Set(found.map(({ name }) => name))];
+  };
+  // A new selection replaces the stored one, and its author may have meant to add to it.
+  const admitted = stored ? secrets.filter((name) => !wasCopied(name)) : [];
+  return {
+    exposed: [...new Set([...list("left out"), ...admitted, ...renamed])].filter(
+      (name) => wasCopied(name) || !sync.only.includes(name),
+    ),
+    published: list("public"),
+  };
+}
+
+/** Only a denial rejects. After another failure, the result is a sentence that says so. */
+async function tryPermissions(store: Opened["store"]): Promise<string[]> {
+  try {
+    await store.tryPermissions?.();
+    return [];
+  } catch (error) {
+    if (!(error instanceof SyncError) || error.kind === "credential") reject(error);
+    return [`The credential's permissions to write were not checked. ${error.message}`];
   }
 }
 
@@ -148,20 +229,21 @@ function namesOf(copies: readonly Copy[]): string[] {
   return copies.map(({ name }) => name).sort();
 }
 
-function warnOfAbandoned(names: readonly string[]): string[] {
-  if (names.length === 0) return [];
+function warnOfNames(
+  { rotated }: Source,
+  { edited, kept }: Comparison,
+  { abandoned, recreated }: Record<"abandoned" | "recreated", readonly string[]>,
+): string[] {
   return [
-    `An earlier sync wrote ${listNames(names)}, which this one leaves alone. Delete there what nothing needs.`,
-  ];
-}
-
-function warnOfEnvironment({ rotated }: Source, { isAhead, edited }: Comparison): string[] {
-  return [
-    isAhead &&
-      "The destination may have a later state than this region, which a failover or a restore has lost. This plan replaces it.",
     edited.length > 0 &&
-      `Someone has edited ${listNames(namesOf(edited))} there. This plan undoes that.`,
+      `Someone has edited ${listNames(namesOf(edited))} there. This plan undoes the edit.`,
+    kept.length > 0 &&
+      `Someone has edited ${listNames(kept)} there, so this plan does not delete ${kept.length > 1 ? "them" : "it"}.`,
     rotated.length > 0 && `${listNames(rotated)} is rotated. ${oldPasswordWarning}`,
+    abandoned.length > 0 &&
+      `An earlier sync wrote ${listNames(abandoned)}, which this one leaves alone. Delete there what nothing needs.`,
+    recreated.length > 0 &&
+      `This plan deletes and recreates ${listNames(recreated)} there, because only a new variable can be readable.`,
   ].filter((each) => each !== false);
 }
 

@@ -7,18 +7,20 @@ import { toSyncKey } from "../../core/services/access/sync-records.ts";
 import { jobCall, type ServiceJobDeps } from "../../core/services/background-job.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import { callWith } from "../../core/services/operation-call.ts";
-import { readRecord, recordsIn } from "../../core/storage/codecs/record-table.ts";
+import { recordsIn } from "../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { Sync, SyncStatus } from "../../generated/record-types.ts";
 import { listSources } from "../environments/api.ts";
 import { findTokenUser } from "../grants/api.ts";
 import { findBlock, findTerm, type Place } from "./blocks.ts";
 import { quietMs, SyncError } from "./requests/connection.ts";
-import { explainStop, toUpdate } from "./explain.ts";
+import { explainStop, explainUnreadable, toUpdate } from "./explain.ts";
+import { findVanished } from "./exposures.ts";
 import { openCredential, toAccountKey, type Opener } from "./opener.ts";
-import { Pass, type Memory } from "./pass.ts";
+import { Pass, type Memory, type Outcome } from "./pass.ts";
+import { parseLedger } from "./destinations/ledger.ts";
 import { readSource, type Source } from "./read-copies.ts";
-import { syncTables } from "./tables.ts";
+import { noStatus, readStatus, syncTables } from "./tables.ts";
 import { assert } from "../../base/assert.ts";
 
 const compareMs = 3_600_000;
@@ -64,8 +66,8 @@ export class Runner {
   /** A pass is needed for another reason than a change of the environment. */
   #isRequested = true;
   #isBlocked = false;
-  /** A caller who waits for "current" must then also see the repair that the pass has made. */
-  #isStoringRepair = false;
+  /** A caller who waits for "current" must then also see the pass's repairs and notes. */
+  #isStoring = false;
   /** The last pass has read these sources, as of the store's change counter `mark`. */
   #watched = { sources: [] as readonly string[], mark: Infinity };
   /** The destination was last found to have these digests. */
@@ -107,7 +109,7 @@ export class Runner {
 
   get state(): LiveState {
     const { comparedAt, cause: lastCause } = this.#live;
-    if (!this.isUrgent && !this.#isBlocked && !this.#isStoringRepair) return this.#live;
+    if (!this.isUrgent && !this.#isBlocked && !this.#isStoring) return this.#live;
     const isWaiting = this.memory.quietAtMs > this.#deps.services.clock.monotonicMs();
     const cause = isWaiting
       ? `It waits up to ${quietMs / 1_000} seconds, until no earlier write can still reach the destination.`
@@ -124,7 +126,21 @@ export class Runner {
     if (this.#isBlocked && findBlock(this.#place, this.sync) === undefined) this.request();
   }
 
+  /** After an unexpected error, the sync is failing and backs off, and this rejects with it. */
   async run(): Promise<void> {
+    const learned: Partial<SyncStatus> = {};
+    try {
+      await this.#runPass(learned);
+    } catch (error) {
+      this.#fail(error);
+      if (!(error instanceof SyncError || error instanceof RefusedError)) throw error;
+    } finally {
+      this.#isStoring = this.#live.state === "current" && !this.#isBlocked;
+      if (!this.#isBlocked) await this.#store(learned).finally(() => (this.#isStoring = false));
+    }
+  }
+
+  async #runPass(learned: Partial<SyncStatus>): Promise<void> {
     const { group, clock } = this.#deps.services;
     const isDue = this.#isRequested || clock.monotonicMs() >= this.#dueMs;
     if (this.isUrgent) this.#live = { ...this.#live, state: "pending" };
@@ -138,18 +154,8 @@ export class Runner {
     const delivered = isDue ? undefined : this.#delivered;
     this.#delivered = undefined;
     if (this.#isBlocked) return;
-    const learned: Partial<SyncStatus> = {};
-    try {
-      await this.#deliver(await this.#read(), delivered, learned);
-      this.#failures = 0;
-    } catch (error) {
-      this.#fail(error);
-    }
-    this.#isStoringRepair = learned.repaired !== undefined;
-    await this.#store(learned).catch((error: unknown) => {
-      if (!(error instanceof RefusedError)) throw error;
-    });
-    this.#isStoringRepair = false;
+    await this.#deliver(await this.#read(), delivered, learned);
+    this.#failures = 0;
   }
 
   /** The read is authorized and audited as the sync's own user, before any value leaves. */
@@ -166,6 +172,7 @@ export class Runner {
       userId: user.uniqueId,
       account: services.identity.account,
       serviceTokenName: nameServiceToken(user.serviceToken),
+      setUpBy: this.sync.creator?.name,
     } as const;
     const sources: Source[] = [];
     const reader = { ...call.caller, principal };
@@ -181,27 +188,10 @@ export class Runner {
   async #deliver(source: Source, delivered: string | undefined, learned: Partial<SyncStatus>) {
     const { clock } = this.#deps.services;
     const { sync } = this;
-    const digests = source.copies.map(({ name, digest }) => name + digest).join();
+    const copies = source.copies.map((it) => [it.name, it.digest, it.isSetting]);
+    const digests = [...copies, ...source.exposures.map(({ id }) => id)].join();
     if (digests !== delivered) {
-      const writer = { sync: sync.id, ...findTerm(this.#place) };
-      const confirm = (kind: "read" | "write") => this.#confirm(kind, writer.epoch);
-      const credential = openCredential(jobCall(this.#deps).keyring, sync);
-      const opened = this.#deps.opener.open(sync, credential, { confirm, maxWaitMs });
-      const pass = new Pass(opened, { sync, source, writer }, this.memory);
-      const outcome = await pass
-        .run(() => clock.now())
-        .finally(() => {
-          const { quietAtMs, credentialExpiresAt } = opened.connection;
-          const { comparedAt, copies } = pass;
-          this.memory.quietAtMs = Math.max(this.memory.quietAtMs, quietAtMs);
-          if (comparedAt === undefined) return;
-          this.#live = { ...this.#live, comparedAt };
-          Object.assign(
-            learned,
-            { credentialExpiresAt },
-            copies && { copies, epoch: writer.epoch },
-          );
-        });
+      const outcome = await this.#pass(source, learned);
       if (typeof outcome !== "string") {
         throw new SyncError("lasting", explainStop(outcome, sync, "state"));
       }
@@ -217,9 +207,47 @@ export class Runner {
       }
       this.#comparedMs = clock.monotonicMs();
     }
+    const missing = sync.except.filter((name) => !source.variables.includes(name));
+    Object.assign(learned, { missing, vanished: [] });
     this.#delivered = digests;
     this.#dueMs = this.#comparedMs + compareMs;
     this.#live = { state: "current", comparedAt: this.#live.comparedAt };
+  }
+
+  async #pass(source: Source, learned: Partial<SyncStatus>): Promise<Outcome> {
+    const { group, clock } = this.#deps.services;
+    const { sync } = this;
+    const { epoch } = findTerm(this.#place);
+    const confirm = (kind: "read" | "write") => this.#confirm(kind, epoch);
+    const credential = openCredential(jobCall(this.#deps).keyring, sync);
+    const opened = await this.#deps.opener.open(sync, credential, { confirm, maxWaitMs });
+    const before = readStatus(group.view, sync);
+    const remember = (ledger: string) => this.#change({ ledger });
+    const vanished = findVanished(sync, source.variables, before);
+    Object.assign(learned, { vanished });
+    const task = { sync, source, remembered: parseLedger(before.ledger), remember, vanished };
+    const pass = new Pass(opened, task, this.memory);
+    try {
+      return await pass.run(() => clock.now());
+    } finally {
+      const { quietAtMs, credentialExpiresAt } = opened.connection;
+      const { comparedAt, copies, present } = pass;
+      this.memory.quietAtMs = Math.max(this.memory.quietAtMs, quietAtMs);
+      if (comparedAt !== undefined) {
+        this.#live = { ...this.#live, comparedAt };
+        const unreadable = opened.store.listUnreadable?.(source.copies) ?? [];
+        const notes = [
+          ...(opened.store.listOverrides?.(source.copies) ?? []),
+          ...(unreadable.length > 0 ? [explainUnreadable(sync, unreadable)] : []),
+        ];
+        const wanted = new Set(source.copies.map(({ name }) => name));
+        const kept = [...new Set([...before.kept, ...pass.kept])].filter(
+          (name) => present?.has(name) !== false && !wanted.has(name),
+        );
+        const own = copies && { copies: copies.filter((name) => !kept.includes(name)), epoch };
+        Object.assign(learned, { credentialExpiresAt, notes, kept }, own);
+      }
+    }
   }
 
   /** A pause, a deletion, a change of the settings and a failover each stop the pass here. */
@@ -233,7 +261,6 @@ export class Runner {
   }
 
   #fail(error: unknown): void {
-    if (!(error instanceof SyncError || error instanceof RefusedError)) throw error;
     const { comparedAt } = this.#live;
     const isOfNode = error instanceof RefusedError && passingCodes.has(error.refusal.code);
     this.#failures += 1;
@@ -245,11 +272,15 @@ export class Runner {
     this.#live = { state: isReported ? "failing" : "pending", cause, comparedAt };
   }
 
-  #explain(error: SyncError | RefusedError): string {
+  #explain(error: unknown): string {
     const { folder, name } = this.sync;
     if (error instanceof SyncError) {
       const advice = ` To replace the credential, run ${toUpdate(this.sync)}.`;
       return error.message + (error.kind === "credential" ? advice : "");
+    }
+    // The message of any other error may quote a value.
+    if (!(error instanceof RefusedError)) {
+      return "It had an internal error, which the leader's log names.";
     }
     const retrying = quotedCommand("sync run", name, { environment: folder });
     // The audit log has the details. They can quote a reference, which is a part of a value.
@@ -267,7 +298,7 @@ export class Runner {
     const { group, clock } = this.#deps.services;
     const { state, cause, comparedAt } = this.#live;
     const { syncStatus: table } = syncTables;
-    const before = readRecord(group.view, table, this.sync.id) ?? { copies: [], repaired: [] };
+    const before = readStatus(group.view, this.sync);
     const failure = {
       current: { problem: undefined, failingSince: undefined },
       pending: {},
@@ -279,9 +310,15 @@ export class Runner {
     const isFirst =
       (before.comparedAt ?? 0) < credentialGivenAt && (comparedAt ?? 0) >= credentialGivenAt;
     if (!isFirst && Buffer.from(table.encode(status)).equals(table.encode(before))) return;
-    await changeRecords(jobCall(this.#deps), (records) => {
-      if (records.get(recordTables.sync, toSyncKey(this.sync))?.id !== this.sync.id) return;
-      records.put(table, this.sync.id, { ...status, comparedAt: comparedAt ?? before.comparedAt });
+    await this.#change({ ...status, comparedAt: comparedAt ?? before.comparedAt });
+  }
+
+  #change(fields: Partial<SyncStatus>): Promise<void> {
+    const { sync } = this;
+    return changeRecords(jobCall(this.#deps), (records) => {
+      if (records.get(recordTables.sync, toSyncKey(sync))?.id !== sync.id) return;
+      const before = records.get(syncTables.syncStatus, sync.id) ?? noStatus;
+      records.put(syncTables.syncStatus, sync.id, { ...before, ...fields });
     });
   }
 }

@@ -169,13 +169,10 @@ export class SyncScheduler {
   #start(runner: Runner): void {
     const key = runner.accountKey;
     if (this.#passes.has(key)) return;
-    const pass = runner
-      .run()
-      .catch(this.#deps.onFatal)
-      .then(() => {
-        this.#passes.delete(key);
-        this.#job.runIn(0);
-      });
+    const pass = this.#job.guard(runner.sync.id, runner.run()).then(() => {
+      this.#passes.delete(key);
+      this.#job.runIn(0);
+    });
     this.#passes.set(key, pass);
   }
 }

@@ -28,6 +28,7 @@ const requirements: RequirementTable<keyof typeof undoHandlers> = {
 
 export const undo = defineFeature({
   name: "undo",
+  dependents: {},
   needs: [environments],
   requirements,
   start: () => ({ handlers: undoHandlers }),

@@ -8,8 +8,9 @@ import type { StateView } from "../../core/machine/state-view.ts";
 import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
 import type { HistoryEntry, PurgedSecret } from "../../core/secrets/history-entry.ts";
 import { isCreation, markMerged, stateAt } from "../../core/secrets/past-state.ts";
-import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { authorOf } from "../../core/services/secrets/author.ts";
+import { findVersionMark } from "../../core/services/secrets/version-marks.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { findSecret, resourceOfEvent } from "../../core/services/secrets/find-secret.ts";
@@ -25,9 +26,15 @@ type Response = ResponseOf<"GetSecretHistory">;
 
 export const getSecretHistory: Handler<"GetSecretHistory"> = async (call, { secretId, at }) => {
   const secret = findSecret(call, secretId);
-  const { since, entries: stored } = historyOf(call.deps.group.view, secret);
+  const { view } = call.deps.group;
+  const { since, entries: stored } = historyOf(view, secret);
   const entries = stored.map((entry) => markMerged(secret, entry));
-  const now = call.deps.clock.now();
+  const describeAt = (time: number) => {
+    const state = stateAt(secret, { since, entries }, { at: time, now: call.deps.clock.now() });
+    const versionId = state.labels?.get(currentLabel);
+    const plain = versionId && findVersionMark(view, secret, versionId, time);
+    return { ...state, ...(plain && { plain }) };
+  };
   return {
     arn: secret.arn,
     name: secret.name,
@@ -36,7 +43,7 @@ export const getSecretHistory: Handler<"GetSecretHistory"> = async (call, { secr
       .map((each) => entryView(call, each)),
     completeSince: since === 0 ? undefined : epochMs(since),
     versionIds: [...secret.versions.keys()],
-    stateAt: at === undefined ? undefined : stateAt(secret, { since, entries }, { at, now }),
+    stateAt: at === undefined ? undefined : describeAt(at),
   };
 };
 
@@ -112,7 +119,8 @@ export const listPurgedSecrets: Handler<"ListPurgedSecrets"> = async (call, requ
 
 function couldDescribe(call: OperationCall, purged: PurgedSecret): boolean {
   const resource = resourceOfEvent(call.deps.group.view, purged);
-  return mayDescribe(call, resource) && !couldBeHidden(call, purged.name);
+  const isDescribable = mayDescribe(call, { ...resource, asOf: purged.createdAt });
+  return isDescribable && !couldBeHidden(call, purged.name);
 }
 
 /** Whether ListPurgedSecrets would show it. */

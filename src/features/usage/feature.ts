@@ -24,6 +24,7 @@ const requirements: RequirementTable<keyof typeof usageHandlers> = {
 
 export const usage = defineFeature({
   name: "usage",
+  dependents: {},
   needs: [search],
   requirements,
   tables: usageTables,

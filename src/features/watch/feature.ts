@@ -11,8 +11,9 @@ const requirements: RequirementTable<"Watch"> = { Watch: (scope) => [toList(scop
 
 export const watch = defineFeature({
   name: "watch",
+  dependents: {},
   requirements,
-  start({ configuration, raft, services, clock, later, onFatal }: NodeParts<Settings>) {
+  start({ configuration, raft, services, clock, later, onJobError }: NodeParts<Settings>) {
     const { queueKiB, ...limits } = configuration.watch;
     const watches = new WatchService({
       group: raft,
@@ -22,7 +23,9 @@ export const watch = defineFeature({
       clock,
       limits: { ...limits, queueBytes: queueKiB * 1024 },
       later,
-      onBroken: onFatal,
+      onBroken: (error) => {
+        onJobError(error, "watch");
+      },
     });
     return {
       streams: { Watch: watches.watch.bind(watches) },

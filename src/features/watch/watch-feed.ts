@@ -15,7 +15,7 @@ export interface WatchFeedDeps {
   readonly heartbeatMs: number;
   /** Calls `callback` after `ms` milliseconds. Returns a function that cancels the timer. */
   readonly later: (ms: number, callback: () => void) => () => void;
-  /** The state cannot be read: the node must stop. */
+  /** Receives an unexpected error, which has ended streams. Their clients resume them. */
   readonly onBroken: (error: unknown) => void;
 }
 
@@ -99,9 +99,13 @@ export class WatchFeed {
     this.#isReading = true;
     this.#readOn().catch((error: unknown) => {
       this.#isReading = false;
-      this.#failAll("watch_ended");
-      this.#deps.onBroken(error);
+      this.#break(error);
     });
+  }
+
+  #break(error: unknown): void {
+    this.#failAll("watch_ended");
+    this.#deps.onBroken(error);
   }
 
   async #readOn(): Promise<void> {
@@ -162,7 +166,7 @@ export class WatchFeed {
 
   #beatLater(): void {
     this.#stopBeating = this.#deps.later(this.#deps.heartbeatMs, () => {
-      this.#beat(this.#period).catch(this.#deps.onBroken);
+      this.#beat(this.#period).catch(this.#break.bind(this));
     });
   }
 

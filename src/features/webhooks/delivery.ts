@@ -3,7 +3,6 @@
 // here runs as part of a write.
 import type { Backoff } from "../../base/backoff.ts";
 import type { NodeId } from "../../base/ids.ts";
-import { RefusedError } from "../../contract/errors/errors.ts";
 import type { ExpiringCertificates, WebhookProgress } from "../../generated/record-types.ts";
 import type { Metric } from "../../core/observability/node-metrics.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
@@ -19,7 +18,7 @@ import { isOnHold } from "../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { webhookTables } from "./tables.ts";
 import type { Scan, Condition } from "../../core/services/conditions.ts";
-import { webhookNames } from "../../core/services/webhook-names.ts";
+import { webhookNames } from "../../core/services/webhook-records.ts";
 import { listExpiries, type ExpiryScan } from "../../core/services/expiries.ts";
 import { announceExpiry } from "./expiries.ts";
 
@@ -74,7 +73,7 @@ export class WebhookDelivery {
     this.#pace = pace;
     const { tickMs } = pace;
     // Every node reports its certificates, and only the leader sends.
-    const round = (): Promise<number> => this.#guarded(this.#onTick()).then(() => tickMs);
+    const round = (): Promise<number> => this.#job.guard("tick", this.#onTick()).then(() => tickMs);
     this.#job = new BackgroundJob(deps, { name: "webhooks", round, firstMs: tickMs });
   }
 
@@ -93,7 +92,7 @@ export class WebhookDelivery {
     this.#closed.abort();
     for (const { sender } of running) sender.stop();
     await Promise.all([closing, this.#scan]);
-    await this.#guarded(this.#checkpoint(current));
+    await this.#job.guard("tick", this.#checkpoint(current));
     await Promise.all(running.map(({ ended }) => ended));
   }
 
@@ -137,10 +136,13 @@ export class WebhookDelivery {
       mayGoOn: () => !this.#closed.signal.aborted && this.#term() === term,
     };
     for (const webhook of allWebhooks(view)) {
-      const progress = readRecord(view, webhookTables.webhookProgress, webhook.name);
+      const progress = readRecord(view, recordTables.webhookProgress, webhook.name);
       if (this.#running.has(webhook.id) || progress === undefined) continue;
+      if (this.#job.isBackingOff(webhook.id)) continue;
       const sender = new Sender(deps, webhook, progress);
-      const ended = this.#guarded(sender.run()).then(() => void this.#running.delete(webhook.id));
+      const ended = this.#job
+        .guard(webhook.id, sender.run())
+        .then(() => void this.#running.delete(webhook.id));
       this.#running.set(webhook.id, { sender, ended, progress, announced: sender.announced });
       this.#nextScanMs = 0;
     }
@@ -165,7 +167,7 @@ export class WebhookDelivery {
     const offered = findConditions(this.#deps, scan).then((conditions) => {
       for (const { sender } of this.#running.values()) sender.offer(conditions);
     });
-    this.#scan = this.#guarded(offered).then(() => {
+    this.#scan = this.#job.guard("scan", offered).then(() => {
       const restMs = Math.max(this.#pace.scanMs, scan.examined * restMsPerSecret);
       this.#nextScanMs = Math.min(this.#nextScanMs, clock.monotonicMs() + restMs);
       this.#scan = undefined;
@@ -178,7 +180,7 @@ export class WebhookDelivery {
       const { announced, webhook } = each.sender;
       if (announced === each.announced) continue;
       await this.#write([each], (records) => {
-        records.put(webhookTables.webhookConditions, webhook.name, { digests: [...announced] });
+        records.put(recordTables.webhookConditions, webhook.name, { digests: [...announced] });
       });
       each.announced = announced;
     }
@@ -186,7 +188,7 @@ export class WebhookDelivery {
     const taken = new Map(all.map((each) => [each, each.sender.progress]));
     await this.#write(all, (records, each) => {
       const progress = taken.get(each) ?? each.progress;
-      records.put(webhookTables.webhookProgress, each.sender.webhook.name, progress);
+      records.put(recordTables.webhookProgress, each.sender.webhook.name, progress);
     });
     for (const [each, progress] of taken) each.progress = progress;
   }
@@ -220,13 +222,6 @@ export class WebhookDelivery {
     const { services, nodeId } = this.#deps;
     const deadlineMs = services.clock.monotonicMs() + proposalTimeoutMs;
     return nodeCaller(services, nodeId, { deadlineMs });
-  }
-
-  /** After an expected error, such as lost leadership, a later tick tries again. */
-  #guarded(work: Promise<void>): Promise<void> {
-    return work.catch((error: unknown) => {
-      if (!(error instanceof RefusedError)) this.#deps.onFatal(error);
-    });
   }
 }
 

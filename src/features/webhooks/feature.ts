@@ -21,6 +21,7 @@ interface Node extends NodeParts {
 
 export const webhooks = defineFeature({
   name: "webhooks",
+  dependents: {},
   needs: [environments, grants, rotation, replication],
   calls: ["conditions", "expiries"],
   requirements: webhookRequirements,

@@ -1,12 +1,13 @@
 // Finds the webhooks that send a folder's events: for its owners, who see them all, and for a
 // change of access, which may stop them.
+import { commandLine } from "../../contract/commands/remedy.ts";
 import { concernsFolders } from "../../contract/webhook-events.ts";
-import { overlaps, prefixText } from "../../core/access/grant-scope.ts";
-import { displayName } from "../../core/access/principal.ts";
+import { overlaps } from "../../core/access/grant-scope.ts";
 import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 import { listOwnedPrefixes } from "../../core/services/access/held-grants.ts";
 import type { FindSilenced } from "../../core/services/extensions.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
+import { decidesHere } from "../../core/services/regions/identity-home.ts";
 import type { CallerInState } from "../../core/services/requirements.ts";
 import type { Webhook } from "../../generated/record-types.ts";
 import { listDefinedFolders, listSources } from "../environments/api.ts";
@@ -54,24 +55,33 @@ function intersect(prefixes: readonly string[], folder: string): readonly string
     .map((each) => (each.length > folder.length ? each : folder));
 }
 
-export const findSilenced: FindSilenced = (call, { prefix, wasOwner, isHolder }) => {
+const hidden = { name: "a webhook that you do not manage", command: "ask an administrator" };
+
+export const findSilenced: FindSilenced = (call, { prefix, loss, isHolder }) => {
   const { deps } = call;
-  return allWebhooks(deps.group.view).flatMap((webhook) => {
-    const concerned = intersect(listPrefixes(webhook), prefix);
-    if (concerned.length === 0 || !concernsFolders(webhook.eventTypes)) return [];
+  const isSilenced = (webhook: Webhook): boolean => {
     const principal = decodePrincipal(webhook.creator);
-    const isCreator = isHolder(displayName(principal));
+    if (loss === "everything") return isHolder(principal);
+    const concerned = intersect(listPrefixes(webhook), prefix);
+    if (loss === "nothing" || concerned.length === 0) return false;
+    if (!concernsFolders(webhook.eventTypes)) return false;
+    const isSuspended = new Subscription(deps, webhook).suspension() !== undefined;
+    // The creator may have been an owner as a member of the holder.
+    if (!isHolder(principal)) return loss === "ownership" && isSuspended;
     const creator = { deps, caller: { principal, ...decodeOrigin(webhook.creator) } };
-    const isSuspended =
-      (wasOwner || isCreator) && new Subscription(deps, webhook).suspension() !== undefined;
-    const isBlind =
-      isCreator && concerned.some((each) => !mayOnFolder(creator, "DescribeSecret", each));
-    if (!isSuspended && !isBlind) return [];
-    const isVisible = principal.arn === call.caller.principal.arn || maySeeWhole(call, webhook);
-    const which = isVisible ? `The webhook ${webhook.name}` : "A webhook that you do not manage";
-    const lost = isSuspended ? "any events" : `all events of ${prefixText(prefix)}`;
-    return `${which} no longer sends ${lost}, because it uses the rights of its creator. Someone who still has those rights must delete it, and create it again.`;
-  });
+    return isSuspended || concerned.some((each) => !mayOnFolder(creator, "DescribeSecret", each));
+  };
+  // Only the region that manages a shared webhook can delete it, so only that region lists it.
+  const isSource = decidesHere(deps.access.known.records, deps.identity.region);
+  return allWebhooks(deps.group.view)
+    .filter(({ sharedId }) => isSource || sharedId === undefined)
+    .filter(isSilenced)
+    .map((webhook) => {
+      const { name, origin, creator } = webhook;
+      const isOwn = decodePrincipal(creator).arn === call.caller.principal.arn;
+      if (!isOwn && !maySeeWhole(call, webhook)) return hidden;
+      return { name: `${name} to ${origin}`, command: commandLine("webhook delete", name) };
+    });
 };
 
 function listPrefixes({ secretPrefixes }: Webhook): readonly string[] {

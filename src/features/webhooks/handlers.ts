@@ -12,11 +12,14 @@ import {
   encodePrincipal,
   storedPrincipal,
 } from "../../core/services/principal-codec.ts";
-import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import { readRecord, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { changeEvents, eventId, isOfType } from "./events.ts";
 import { allWebhooks, Subscription } from "./registry.ts";
 import { attemptTimeoutMs, checkUrl, send } from "./send.ts";
-import { encryptCredentials } from "../../core/services/cluster/webhook-credentials.ts";
+import {
+  decryptCredentials,
+  encryptCredentials,
+} from "../../core/services/cluster/webhook-credentials.ts";
 import { pageAfter } from "./sender.ts";
 import { isOnHold, requireNotOnHold } from "../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
@@ -32,12 +35,25 @@ import {
   warningOf,
   withoutPeriod,
 } from "../../contract/health/finding.ts";
-import { namesId } from "../../core/services/webhook-names.ts";
+import {
+  beginDelivery,
+  hasSameEvents,
+  noProgress,
+  putWebhook,
+  readWebhookNames,
+  readWebhooks,
+  removeWebhook,
+} from "../../core/services/webhook-records.ts";
+import {
+  decidesHere,
+  requireDecidesHere,
+  resetIdentityCursor,
+} from "../../core/services/regions/identity-home.ts";
+import { recordRevocations } from "../../core/services/access/revocations.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { findFollowers, type Follower } from "./followed-folders.ts";
 
-const { webhook: table, webhookNames } = recordTables;
-const { webhookProgress, webhookConditions } = webhookTables;
+const { webhook: table, webhookProgress } = recordTables;
 
 type WebhookSummary = NonNullable<ResponseOf<"DescribeWebhook">["webhook"]>;
 
@@ -45,15 +61,6 @@ type WebhookSummary = NonNullable<ResponseOf<"DescribeWebhook">["webhook"]>;
 const maxWebhooks = { ofRegion: 20, ofApplication: 20, inAll: 200 };
 /** DescribeWebhook stops counting the backlog after this many changes. */
 const maxExamined = 5_000;
-
-const noProgress: WebhookProgress = {
-  cursor: 0,
-  delivered: 0,
-  consecutiveFailures: 0,
-  dropped: 0,
-  gaps: 0,
-  reportedLosses: 0,
-};
 
 const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
   const { deps, caller } = call;
@@ -77,16 +84,42 @@ const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
     createdAt: deps.group.stateTime(),
   };
   const cursor = await deps.group.readBarrier(caller);
-  await changeRecords(call, (records) => {
-    const names = records.get(webhookNames, namesId)?.names ?? [];
+  return changeRecords(call, (records) => {
+    const shared = findSharedTwin(call, records, webhook, url);
+    if (shared !== undefined) {
+      // A set-up script may create the same webhook in every region. Slack verifies no signature.
+      const hasSameKey =
+        shared.format === "slack" ||
+        decryptCredentials(call.keyring, shared).signingKey === signingKey;
+      if (shared.name !== name || !hasSameKey) {
+        throw refuseCall("webhook_exists", { name: shared.name });
+      }
+      return { webhook: summaryOf(deps, shared), signingKey: request.signingKey };
+    }
+    const names = readWebhookNames(records);
     if (names.includes(name)) throw refuseCall("webhook_exists", { name });
     requireRoom(names, applicationOf(name));
-    records.put(webhookNames, namesId, { names: [...names, name].sort() });
-    records.put(table, name, webhook);
-    records.put(webhookProgress, name, { ...noProgress, cursor });
+    putWebhook(records, webhook);
+    beginDelivery(records, cursor);
+    return { webhook: summaryOf(deps, webhook), signingKey };
   });
-  return { webhook: summaryOf(deps, webhook), signingKey };
 };
+
+/** In a follower, returns the shared webhook that already sends these events to the URL. */
+function findSharedTwin(
+  { deps, keyring }: OperationCall,
+  records: RecordReader,
+  webhook: Webhook,
+  url: string,
+): Webhook | undefined {
+  if (decidesHere(records, deps.identity.region)) return undefined;
+  return readWebhooks(records).find(
+    (each) =>
+      each.sharedId !== undefined &&
+      hasSameEvents(each, webhook) &&
+      decryptCredentials(keyring, each).url === url,
+  );
+}
 
 /** The applications together cannot use up the room of the region's own webhooks. */
 function requireRoom(names: readonly string[], application: string | undefined): void {
@@ -197,10 +230,14 @@ const testWebhook: Handler<"TestWebhook"> = async (call, request) => {
 
 const deleteWebhook: Handler<"DeleteWebhook"> = async (call, request) => {
   const { name } = needWebhook(call, "DeleteWebhook", request.name);
+  const { group, identity, clock } = call.deps;
   await changeRecords(call, (records) => {
-    const names = records.get(webhookNames, namesId)?.names ?? [];
-    records.put(webhookNames, namesId, { names: names.filter((each) => each !== name) });
-    for (const each of [table, webhookProgress, webhookConditions]) records.remove(each, name);
+    const { sharedId, isLocal } = records.get(table, name) ?? {};
+    if (sharedId !== undefined) requireDecidesHere(records, identity.region);
+    // The source must send its webhook of this name again.
+    if (isLocal === true) resetIdentityCursor(records);
+    removeWebhook(records, name);
+    recordRevocations(records, group.view, clock.now());
   });
   return {};
 };

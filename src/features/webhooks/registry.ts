@@ -3,15 +3,14 @@ import type { Webhook } from "../../generated/record-types.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
-import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import { recordsIn } from "../../core/storage/codecs/record-table.ts";
 import { changeTypes, isOfType } from "./events.ts";
 import { isMet, required, toList, type CallerInState } from "../../core/services/requirements.ts";
 import { resourceOfEvent } from "../../core/services/secrets/find-secret.ts";
 import { toSeeEvent } from "../../core/services/secrets/requirements.ts";
 import { overlaps } from "../../core/access/grant-scope.ts";
-import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { WebhookEvent } from "../../core/services/conditions.ts";
-import { webhookNames } from "../../core/services/webhook-names.ts";
+import { readWebhooks } from "../../core/services/webhook-records.ts";
 import { applicationOf, webhookRequirements } from "./requirements.ts";
 import { regionRequirements } from "../replication/api.ts";
 import { maySeeDefinition, findReachedEnvironments } from "../environments/api.ts";
@@ -19,7 +18,7 @@ import { mayOnFolder } from "../../core/services/access/folder-resource.ts";
 import { displayName } from "../../core/access/principal.ts";
 
 export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[] {
-  return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);
+  return readWebhooks(recordsIn(view));
 }
 
 /** Whether the creator could watch the secret, which may have been purged since its event. */

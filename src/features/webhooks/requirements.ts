@@ -8,7 +8,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import type { OperationOf } from "../../contract/operations.ts";
 import { folderResource } from "../../core/services/access/folder-resource.ts";
 import { firstSegment } from "../../core/services/authorization/shares.ts";
-import { webhookNames } from "../../core/services/webhook-names.ts";
+import { webhookNames } from "../../core/services/webhook-records.ts";
 import { ownedByNode } from "../../core/services/node-caller.ts";
 import {
   isMet,

@@ -78,8 +78,9 @@ export async function send(
   } catch (error) {
     if (signal.aborted) return { failure: "The receiver did not respond in time." };
     // Any other message might contain the URL.
-    const isOurs = error instanceof RotationError;
-    return { failure: isOurs ? error.message : "The request failed. Check the URL and the CA." };
+    const failure = error instanceof RotationError ? error.message : "The request failed.";
+    const advice = " If the receiver has a private CA, create the webhook with --trust.";
+    return { failure: /CERT|SELF_SIGNED|VERIFY/.test(failure) ? failure + advice : failure };
   }
 }
 

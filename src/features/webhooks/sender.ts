@@ -2,6 +2,7 @@
 // are read from the events that every node keeps for Watch, behind a cursor that is replicated.
 import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 import { backoffMs, type Backoff } from "../../base/backoff.ts";
+import { hasSameBytes } from "../../base/bytes.ts";
 import { logIndex } from "../../base/ids.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
 import type { Webhook, WebhookProgress } from "../../generated/record-types.ts";
@@ -18,7 +19,6 @@ import { Subscription } from "./registry.ts";
 import { attemptTimeoutMs, send, type Attempt } from "./send.ts";
 import { batchedTypes, batchMessage, inBatches, restatedMessage } from "./slack-changes.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { webhookTables } from "./tables.ts";
 import type { Condition, WebhookEvent } from "../../core/services/conditions.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 
@@ -62,7 +62,7 @@ export class Sender {
     this.#deps = deps;
     this.webhook = webhook;
     this.progress = progress;
-    this.announced = readRecord(view, webhookTables.webhookConditions, webhook.name)?.digests ?? [];
+    this.announced = readRecord(view, recordTables.webhookConditions, webhook.name)?.digests ?? [];
     this.#subscription = new Subscription(deps.services, webhook);
     this.#moved = new MovedSecrets(deps);
   }
@@ -81,12 +81,14 @@ export class Sender {
     return this.#stopped.signal.aborted;
   }
 
-  /** Stops if the webhook was deleted, or this node may no longer send. */
+  /** Stops if the webhook was deleted or replaced, or this node may no longer send. */
   stopIfObsolete(): void {
     if (this.isStopped) return;
     const { services, mayGoOn } = this.#deps;
-    const { name, id } = this.webhook;
-    const exists = readRecord(services.group.view, recordTables.webhook, name)?.id === id;
+    const { name, credentials } = this.webhook;
+    const stored = readRecord(services.group.view, recordTables.webhook, name);
+    // A shared webhook keeps the ID of the twin that it replaces, but is encrypted again.
+    const exists = stored !== undefined && hasSameBytes(stored.credentials, credentials);
     if (!exists || !mayGoOn()) this.stop();
   }
 
@@ -270,7 +272,8 @@ export class Sender {
     const { name } = this.webhook;
     await this.#deliver({
       type: "webhook.dropped",
-      key: `${dropped} ${gaps}`,
+      // Each region counts its own losses.
+      key: `${dropped} ${gaps} ${this.#deps.services.identity.region}`,
       at: this.#deps.services.clock.now(),
       summary: `Webhook ${name} has missed events. Since it was created: ${dropped} dropped, ${gaps} gaps in its backlog.`,
       detail: { webhook: name, dropped, gaps },

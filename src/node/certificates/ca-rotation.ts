@@ -12,7 +12,7 @@ import {
   type CaStep,
 } from "../../contract/ca-phases.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { withoutPeriod } from "../../contract/health/finding.ts";
+import { type Problem, warningOf, withoutPeriod } from "../../contract/health/finding.ts";
 import type { CaLaggard } from "../../generated/public-contract.ts";
 import type { KnownRegion, RegionAuthority } from "../../generated/record-types.ts";
 import {
@@ -92,6 +92,18 @@ export class CaRotation {
     return this.#job.close();
   }
 
+  /** Returns a warning for each region that lacks the bundle because sending it has failed. */
+  async listFailures(): Promise<Problem[]> {
+    const record = readAuthority(this.#deps.services.group.view);
+    const regions = record === undefined ? [] : await this.#unconfirmed(record);
+    return regions.flatMap(({ region }) => {
+      const cause = this.#failures.get(region);
+      if (cause === undefined) return [];
+      const remedy = "Fix the cause. The leader keeps sending the bundle.";
+      return { region, ...warningOf(describeUnconfirmed(region, cause), remedy) };
+    });
+  }
+
   async #take(call: OperationCall, step: CaStep, skipRegions: readonly string[]): Promise<CaPhase> {
     const record = await requireAuthority(call);
     if (step !== "abort" && !this.#isInUse(record)) throw refuseCall("ca_not_managed", {});
@@ -142,11 +154,7 @@ export class CaRotation {
       const cause = isOnHold(call.deps.group.view)
         ? `this region is on hold until ${quotedCommand("cluster resume")}`
         : (this.#failures.get(name) ?? "it is being sent");
-      return {
-        kind: "region",
-        name,
-        message: `Region ${name} has not confirmed the CA bundle: ${cause}.`,
-      };
+      return { kind: "region", name, message: describeUnconfirmed(name, cause) };
     });
     // A region may have been linked since the job's last round.
     if (regions.length > 0) this.#job.wake(0);
@@ -177,6 +185,10 @@ export class CaRotation {
       this.#job.setOutcome({ error: "region_unreachable" });
     }
   }
+}
+
+function describeUnconfirmed(region: string, cause: string): string {
+  return `Region ${region} has not confirmed the CA bundle: ${cause}.`;
 }
 
 /** Adding a CA, dropping one that never signed, and returning to the old one cut no node off. */

@@ -34,6 +34,7 @@ import {
 import { nodeCaller } from "../../core/services/node-caller.ts";
 import type { Configuration, ConfigurationFile } from "../config/config.ts";
 import { copiedSettings, sharedHostNames } from "../config/region-settings.ts";
+import { listKeyFiles, locateKeyFile } from "../config/named-files.ts";
 import { certificateProfiles } from "./managed-certificates.ts";
 import { requireLiveJoinToken } from "../../core/services/cluster/join-tokens.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
@@ -61,6 +62,8 @@ export interface Enrolled {
   readonly seal: SealKind;
   /** In hexadecimal. Absent if not requested, or if the leader has no key file that fits. */
   readonly unsealKey?: string | undefined;
+  /** A joining node checks an existing key file against this. A leader of 0.9.0 sends none. */
+  readonly keyCheck?: { readonly sealId: string; readonly commitment: string } | undefined;
   /**
    * The new node's identity, the settings that should be the same on every node, and `lastSeen`:
    * a node that restarts before its first log entry has no other record of the members.
@@ -115,7 +118,7 @@ export async function enrollNode(
   const [record, keyring] = [readAuthority(group.view), group.view.keyring()];
   if (record === undefined || keyring === undefined) throw rejected("no_authority");
 
-  const { clusterId, region, account, backup } = configuration;
+  const { clusterId, region, account, backup, noBackups } = configuration;
   const identity = { clusterId, region, account, nodeId: token.nodeId };
   const hostNames = [...new Set([...request.hostNames, ...sharedHostNames(configuration)])];
   const profiles = certificateProfiles({ ...identity, hostNames }, configuration.tls);
@@ -149,7 +152,18 @@ export async function enrollNode(
     through: lastSeen.map(({ peer }) => peer),
     seal: keyring.source?.kind ?? "key_file",
     unsealKey,
-    settings: { ...identity, ...copiedSettings(configuration), hostNames, lastSeen, backup },
+    keyCheck:
+      keyring.source === undefined
+        ? { sealId: keyring.sealId, commitment: hex(keyring.unsealCommitment) }
+        : undefined,
+    settings: {
+      ...identity,
+      ...copiedSettings(configuration),
+      hostNames,
+      lastSeen,
+      backup,
+      noBackups,
+    },
   };
   return { ok: true, body: utf8(JSON.stringify(enrolled)) };
 }
@@ -192,14 +206,12 @@ function useToken(
 }
 
 /** From the first key file that opens the region's keys: after a rekey, one may be stale. */
-function unsealKeyOf(
-  { unseal, clusterId, region }: Configuration,
-  keyring: KeyringRecord,
-): string | undefined {
+function unsealKeyOf(configuration: Configuration, keyring: KeyringRecord): string | undefined {
+  const { clusterId, region } = configuration;
   const home = { clusterId: keyring.sealedIn ?? clusterId, region };
-  for (const source of unseal.filter((each) => each.kind === "key_file")) {
+  for (const file of listKeyFiles(configuration)) {
     try {
-      using unsealKey = loadUnsealKeyFile(source.file);
+      using unsealKey = loadUnsealKeyFile(locateKeyFile(configuration, file));
       openRootKey(keyring, { home, unsealKey })[Symbol.dispose]();
       return hex(unsealKey.reveal());
     } catch (error) {

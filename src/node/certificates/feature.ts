@@ -21,12 +21,18 @@ const requirements: RequirementTable<"RotateCa" | "DescribeCa"> = {
   DescribeCa: onRegion,
 };
 
-export const caChecks: Checks<"ca-rotation"> = async ({ deps }) => ({
-  "ca-rotation": [[unfinishedCaRotation(deps)], "No CA rotation is in progress."],
-});
+export function caChecks(listFailures: () => Promise<Problem[]>): Checks<"ca-rotation"> {
+  return async ({ deps }) => ({
+    "ca-rotation": [
+      [unfinishedCaRotation(deps), ...(await listFailures())],
+      "No CA rotation is in progress.",
+    ],
+  });
+}
 
 export const certificateAuthority = defineFeature({
   name: "certificate-authority",
+  dependents: {},
   needs: [replication],
   requirements,
   start(node: AssembledNode) {
@@ -42,7 +48,7 @@ export const certificateAuthority = defineFeature({
     );
     return {
       handlers: rotation.handlers,
-      checks: caChecks,
+      checks: caChecks(() => rotation.listFailures()),
       hooks: { expiries: [findExpiringCertificates] },
       provides: managed,
       servePeer: (request: ReceivedRequest) =>

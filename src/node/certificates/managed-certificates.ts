@@ -2,6 +2,7 @@
 // its local state and needs neither a leader nor a peer, so it recovers even if its certificates
 // expired while it was down.
 import { isIP } from "node:net";
+import { ConfigurationError } from "../../base/configuration-error.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { nodeUri } from "../../core/consensus/peers/peer-identity.ts";
 import type { CertificateProfile, PemPair } from "../../core/crypto/certificate-authority.ts";
@@ -28,7 +29,6 @@ import {
   type NodeCertificates,
 } from "./live-certificates.ts";
 import type { Clock } from "../../base/clock.ts";
-import type { Log } from "../../core/observability/log.ts";
 import { BackgroundJob, maxIntervalMs, type JobDeps } from "../../core/services/background-job.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
 
@@ -61,7 +61,6 @@ interface Deps {
   readonly configuration: Configuration;
   readonly certificates: NodeCertificates;
   readonly clock: Clock;
-  readonly log: Log;
   readonly services: ServiceDeps;
 }
 
@@ -71,7 +70,7 @@ export class ManagedCertificates {
   readonly #job: BackgroundJob | undefined;
   #isCurrent = false;
 
-  constructor(deps: Deps & Pick<JobDeps, "jobs" | "later">) {
+  constructor(deps: Deps & JobDeps) {
     const { configuration } = deps;
     this.#deps = deps;
     this.#profiles = Object.values(certificateProfiles(configuration, configuration.tls)).filter(
@@ -79,35 +78,29 @@ export class ManagedCertificates {
     );
     if (this.#profiles.length === 0) return;
     const intervalMs = Math.min(maxIntervalMs, ...this.#profiles.map((p) => p.lifetimeMs / 10));
-    const onFatal = (error: unknown): void => {
-      deps.log.error("Failed to renew the node's certificates", { error });
-    };
     const { group, keys } = deps.services;
-    this.#job = new BackgroundJob(
-      { ...deps, onFatal },
-      {
-        name: "certificates",
-        conditions: { services: deps.services, runsOn: "every node" },
-        // The date is watched for a machine that was suspended, or whose clock was corrected.
-        watches: () => {
-          const day = Math.floor(deps.clock.now() / dayMs);
-          return `${group.view.record(authorityPlace)?.revision ?? 0} ${keys.status().kind} ${day}`;
-        },
-        round: async () => {
-          if (keys.keyring() === undefined) {
-            this.#followWhileSealed();
-            return intervalMs;
-          }
-          const authority = await this.#authority();
-          if (authority === undefined) return waitingMs;
-          await this.#renew(authority);
-          return intervalMs;
-        },
-        firstMs: 0,
-        retryMs: waitingMs,
-        maxRetryMs: intervalMs,
+    this.#job = new BackgroundJob(deps, {
+      name: "certificates",
+      conditions: { services: deps.services, runsOn: "every node" },
+      // The date is watched for a machine that was suspended, or whose clock was corrected.
+      watches: () => {
+        const day = Math.floor(deps.clock.now() / dayMs);
+        return `${group.view.record(authorityPlace)?.revision ?? 0} ${keys.status().kind} ${day}`;
       },
-    );
+      round: async () => {
+        if (keys.keyring() === undefined) {
+          this.#followWhileSealed();
+          return intervalMs;
+        }
+        const authority = await this.#authority();
+        if (authority === undefined) return waitingMs;
+        await this.#renew(authority);
+        return intervalMs;
+      },
+      firstMs: 0,
+      retryMs: waitingMs,
+      maxRetryMs: intervalMs,
+    });
   }
 
   /** Whether the certificates in use have been found to be, or replaced by, the region's own. */
@@ -125,7 +118,9 @@ export class ManagedCertificates {
     if (readAuthority(group.view) === undefined && group.leadership().kind === "leader") {
       // The others would reject a node that changed its CA.
       if (members(group.view.configuration()).size > 1) {
-        throw new Error("The region has several nodes and no CA of its own: remove tls.*.managed");
+        throw new ConfigurationError(
+          "The region has several nodes and no CA of its own: remove tls.*.managed",
+        );
       }
       const deadlineMs = clock.monotonicMs() + proposalMs;
       const caller = nodeCaller(services, configuration.nodeId, { deadlineMs });

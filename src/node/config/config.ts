@@ -209,6 +209,12 @@ export const configurationSchema = z.strictObject({
   backup: backupSection
     .optional()
     .describe("Scheduled backups. Give every node the same section; the leader takes them."),
+  noBackups: z
+    .boolean()
+    .optional()
+    .describe(
+      "States that the region needs no scheduled backups, so that `doctor` passes without.",
+    ),
   rotation: sections.rotationSection
     .prefault({})
     .describe("Where rotation functions and webhooks may be. Use the same values on every node."),

@@ -2,10 +2,14 @@
 // config.json is an ordinary configuration file. Flags overwrite their keys at every start, and all
 // other keys stay as the operator edited them.
 import { ConfigurationError } from "../../base/configuration-error.ts";
-import { existsSync, readFileSync } from "node:fs";
+import { systemEntropy } from "../../base/entropy.ts";
+import { errorCode } from "../../base/errors.ts";
+import { keyBytes } from "../../core/crypto/secret-key.ts";
+import { existsSync, mkdirSync, readFileSync, realpathSync } from "node:fs";
 import { isIPv6 } from "node:net";
-import { join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import {
+  chooseAdminDir,
   defaultBasePort,
   type HostAndBasePort,
   type NodeFlags,
@@ -30,8 +34,10 @@ const names = {
   unsealKey: "unseal.key",
   unsealShares: "unseal-shares",
   adminEnv: "admin.env",
-  /** The first user's credentials, until the region has them. Its presence resumes a bootstrap. */
+  /** The first user's credentials, until the region has them. */
   pendingAdminEnv: "admin.env.pending",
+  /** This empty file exists until the region has its first user. It resumes a bootstrap. */
+  bootstrapping: "bootstrapping",
   joinTokens: "join-tokens",
   /** Names the backup that the data was restored from. */
   restoredFrom: "restored-from",
@@ -42,6 +48,37 @@ const names = {
 export function nodeDirectory(root: string): Readonly<Record<keyof typeof names | "root", string>> {
   const paths = Object.entries(names).map(([key, name]) => [key, join(root, name)]);
   return { root, ...(Object.fromEntries(paths) as typeof names) };
+}
+
+/** Returns the files of a first start that are in the data directory only with `--dev`. */
+export function adminFiles(
+  flags: Parameters<typeof chooseAdminDir>[0],
+): Pick<NodeDirectory, "root" | "adminEnv" | "pendingAdminEnv" | "joinTokens" | "unsealShares"> {
+  return nodeDirectory(chooseAdminDir(flags));
+}
+
+/** Never overwrites a key file: it may hold the only key that decrypts a backup. */
+export function createKeyFile(path: string, key = systemEntropy.bytes(keyBytes).toHex()): void {
+  if (existsSync(path)) return;
+  try {
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    writeDurableFile(path, `${key}\n`, "owner");
+  } catch (cause) {
+    throw new ConfigurationError(
+      `Cannot create the key file ${path} (${String(errorCode(cause))}): make its folder one that this user owns, or choose another with --key-file`,
+      { cause },
+    );
+  }
+}
+
+/** Follows links. Both paths are absolute, and neither needs to exist. */
+export function isInside(path: string, folder: string): boolean {
+  return !/^\.\.(?:\/|$)/.test(relative(followLinks(folder), followLinks(path)));
+}
+
+function followLinks(path: string): string {
+  if (existsSync(path) || dirname(path) === path) return realpathSync(path);
+  return join(followLinks(dirname(path)), basename(path));
 }
 
 export const defaults = { region: "us-east-1", account: "000000000000" };
@@ -90,11 +127,11 @@ export function withFlags(file: ConfigurationFile, flags: NodeFlags): Configurat
     ...addresses,
     hostNames: hostNamesOf(file, addresses, flags),
     tls: { ...file.tls, server: { ...file.tls.server, ...server } },
+    ...backupOf(file, flags),
     ...given({
       site: flags.site,
       preferLeader: flags.preferLeader,
       unseal: unsealOf(flags),
-      backup: backupOf(file, flags),
       audit: auditOf(file, flags),
       lastSeen: peer?.map(({ id, address }) => ({ id, peer: addressesAt(address).peer })),
       trustedProxies: trustedProxy && [...trustedProxy],
@@ -168,14 +205,18 @@ function auditOf({ audit }: ConfigurationFile, flags: NodeFlags): ConfigurationF
   return to === undefined ? audit : { ...audit, archive: { ...audit?.archive, to } };
 }
 
-function backupOf({ backup }: ConfigurationFile, flags: NodeFlags): ConfigurationFile["backup"] {
+function backupOf(
+  { backup }: ConfigurationFile,
+  flags: NodeFlags,
+): Pick<ConfigurationFile, "backup" | "noBackups"> {
+  if (flags.noBackups) return { backup: undefined, noBackups: true };
   const changes = given({ to: flags.backupTo, every: flags.backupEvery, keep: flags.backupKeep });
-  if (Object.keys(changes).length === 0) return backup;
+  if (Object.keys(changes).length === 0) return {};
   const to = changes.to ?? backup?.to;
   if (to === undefined) {
     throw new ConfigurationError("--backup-every and --backup-keep need --backup-to");
   }
-  return { ...backup, ...changes, to };
+  return { backup: { ...backup, ...changes, to }, noBackups: undefined };
 }
 
 /** Without the properties that are undefined, so that spreading it overwrites nothing. */

@@ -25,6 +25,7 @@ const scopes = {
   installer: "named",
   audit: "named",
   backup: "named",
+  noBackups: "node",
   clusterId: "node",
   region: "node",
   account: "node",

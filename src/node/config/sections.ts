@@ -228,9 +228,7 @@ export const tlsSection = z
     extraAuthorities: z
       .enum(["refused", "trusted"])
       .default("refused")
-      .describe(
-        "Whether the node starts with `NODE_EXTRA_CA_CERTS` set, and trusts those CAs for outgoing calls.",
-      ),
+      .describe("Whether the node trusts the CAs of `NODE_EXTRA_CA_CERTS` for outgoing calls."),
   })
   .describe("Certificates. The files are reloaded when they change.");
 

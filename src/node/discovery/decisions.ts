@@ -1,8 +1,8 @@
 // Decides what a member of `holdfast server auto` does, given what the others reported. Pure.
 //
 // An empty directory may be new or may have lost its data, and a member that does not respond may
-// hold the region's last copy. So a timeout never bootstraps a region: only the first member does,
-// and only when every other member has proved that it is empty too.
+// hold the region's last copy. So a timeout never bootstraps a region: only one member does, and
+// only when every other member has proved that it is empty too, and has no backup of the region.
 import type { MembersView } from "../../core/consensus/membership/region-membership.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { EmptyState, MemberState, RunningState } from "./protocol.ts";
@@ -21,7 +21,12 @@ export interface Survey {
   readonly earlier: readonly MemberState[];
   /** Set if `--bootstrap-until` has passed. */
   readonly expiredAt: string | undefined;
+  readonly restoreFrom?: string | undefined;
+  readonly replaces?: string | undefined;
 }
+
+/** A member reports this as the problem of its backup destination until it has read that. */
+export const unreadYet = "it has not been read yet";
 
 export function firstStep(survey: Survey): FirstStep {
   const { self, states } = survey;
@@ -47,16 +52,50 @@ function conflictWith(self: EmptyState, other: EmptyState | RunningState): strin
   return flag && `${other.address} has --${flag} ${other[flag]}`;
 }
 
-function foundStep({ self, states, earlier, expiredAt }: Survey): FirstStep {
+function foundStep(survey: Survey): FirstStep {
+  const { self, states, earlier, expiredAt } = survey;
+  const all = [self, ...states.filter((state) => state.kind === "empty")];
+  const nameOf = ({ backups }: EmptyState): string => backups?.newest?.name ?? "";
+  const positionOf = ({ address }: EmptyState): number => self.members.indexOf(address);
+  const newestFirst = all.toSorted(
+    (one, other) => nameOf(other).localeCompare(nameOf(one)) || positionOf(one) - positionOf(other),
+  );
+  const { newest } = newestFirst[0]?.backups ?? {};
+  const restoring = `--restore-from ${newest?.location ?? "BACKUP"}`;
   if (expiredAt !== undefined) {
     return wait(
       `every member is empty, but --bootstrap-until passed at ${expiredAt}, so the region's data ` +
-        "seems to be lost. Mount its volumes again; or set a later time, with --restore-from to " +
+        `seems to be lost. Mount its volumes again; or set a later time, with ${restoring} to ` +
         "restore a backup or without it to create an empty region",
     );
   }
-  const [first = ""] = self.members;
-  if (first !== self.address) return wait(`every member is empty, and ${first} creates the region`);
+  // This also delays a restore, because the members must agree on which of them has the backup.
+  const unread = all.find(({ backups }) => backups?.problem !== undefined);
+  if (unread?.backups?.problem === unreadYet) {
+    return wait(`${unread.address} is still reading its backup destination`);
+  }
+  if (unread !== undefined) {
+    return wait(
+      `${unread.address} cannot use its backup destination (${unread.backups?.problem}), which ` +
+        `may hold a region that needs ${quotedCommand("server restore")}`,
+    );
+  }
+  // A --restore-from that is left over from an earlier loss must not restore that backup again.
+  if (newest && newestFirst[0]?.canRestore !== true && survey.replaces !== newest.clusterId) {
+    const instead =
+      survey.restoreFrom === undefined
+        ? "create an empty region that its standby will fill"
+        : `restore ${survey.restoreFrom} instead, which is not the newest backup`;
+    return wait(
+      "every member is empty, but the region has backups, so its data seems to be lost. Mount " +
+        `its volumes again, or restart every member with ${restoring}, which works like ` +
+        `${quotedCommand("server restore")}. To ${instead}, add --replaces ${newest.clusterId}`,
+    );
+  }
+  const founder = newestFirst.find(({ canRestore }) => canRestore)?.address ?? self.members[0];
+  if (founder !== self.address) {
+    return wait(`every member is empty, and ${founder} creates the region`);
+  }
   // The responses of one round are from different moments. Two rounds show one moment, between
   // them, at which all were empty.
   const waitIds = (round: readonly MemberState[]): string =>

@@ -29,6 +29,17 @@ export interface EmptyState {
   readonly members: readonly string[];
   /** Random. The same value in two responses means that it had no data in between. */
   readonly waitId: string;
+  /** What its own backup destination holds. In Kubernetes, each member may have another. */
+  readonly backups?: EarlierBackups;
+  /** Whether its `--restore-from` names the newest of those backups, or their destination. */
+  readonly canRestore?: boolean;
+}
+
+export interface EarlierBackups {
+  /** The newest scheduled backup of the region. Names sort by time. */
+  readonly newest?: Readonly<Record<"name" | "location" | "clusterId", string>> | undefined;
+  /** Why the destination cannot be used. */
+  readonly problem?: string;
 }
 
 export interface RunningState {

@@ -108,7 +108,7 @@ export class AutoMember {
 
   /** No member may join before the initial member, as the leader, has created the first user. */
   #ca({ group }: ServiceDeps): string | undefined {
-    const isFounding = existsSync(nodeDirectory(this.#order.dataDir).pendingAdminEnv);
+    const isFounding = existsSync(nodeDirectory(this.#order.dataDir).bootstrapping);
     const record = readAuthority(group.view);
     return isFounding ? undefined : record && bundleOf(record);
   }

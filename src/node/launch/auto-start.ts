@@ -18,7 +18,7 @@ import {
   newConfiguration,
   withFlags,
 } from "../config/node-directory.ts";
-import { firstStep } from "../discovery/decisions.ts";
+import { firstStep, unreadYet } from "../discovery/decisions.ts";
 import {
   serveHello,
   memberState,
@@ -28,10 +28,12 @@ import {
   type EmptyState,
   type MemberState,
 } from "../discovery/protocol.ts";
+import { findEarlierBackups } from "./earlier-backups.ts";
 import { isObject } from "../../base/json-object.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const roundMs = 500;
+const rereadMs = 10_000;
 const repeatNoticeMs = 60_000;
 
 /** What identifies a node, or is set by a flag that every member needs. */
@@ -115,20 +117,33 @@ function addressList(order: AutoOrder): Pick<EmptyState, "address" | "members"> 
  */
 export async function awaitFirstStep(
   order: AutoOrder,
+  file: ConfigurationFile,
   onNotice: (message: string) => void,
 ): Promise<string | undefined> {
-  const { region, account = defaults.account, bootstrapUntil } = order;
+  const { region, account = defaults.account, bootstrapUntil, restoreFrom, replaces } = order;
   const waitId = systemEntropy.uuid();
-  const self: EmptyState = { kind: "empty", ...addressList(order), region, account, waitId };
+  const backups = file.backup ? { problem: unreadYet } : {};
+  let self: EmptyState = { kind: "empty", ...addressList(order), region, account, waitId, backups };
+  let readAt = -Infinity;
   const others = self.members.filter((address) => address !== self.address);
   const notify = throttled(onNotice);
-  const listener = await listenAsEmpty(order, self, notify);
+  const listener = await listenAsEmpty(order, () => self, notify);
   try {
     for (let earlier: readonly MemberState[] = []; ;) {
       if (earlier.length > 0) await pause(roundMs);
       const secret = readClusterSecret(order.clusterSecretFile);
       const states = await Promise.all(others.map((address) => memberState(address, secret)));
-      const step = firstStep({ self, states, earlier, expiredAt: ifPast(bootstrapUntil) });
+      // A member that can join must not depend on the backup destination.
+      const mustRead = self.backups?.problem && states.every(({ kind }) => kind !== "running");
+      if (mustRead && performance.now() - readAt > rereadMs) {
+        self = { ...self, ...(await surveyBackups(order, file)) };
+        readAt = performance.now();
+        // The members' states are old by now.
+        earlier = [];
+        continue;
+      }
+      const expiredAt = ifPast(bootstrapUntil);
+      const step = firstStep({ self, states, earlier, expiredAt, restoreFrom, replaces });
       earlier = states;
       if (step.kind === "found") return undefined;
       if (step.kind === "wait") {
@@ -148,6 +163,16 @@ export async function awaitFirstStep(
   }
 }
 
+async function surveyBackups(
+  order: AutoOrder,
+  file: ConfigurationFile,
+): Promise<Pick<EmptyState, "backups" | "canRestore">> {
+  const { restoreFrom } = order;
+  const backups = await findEarlierBackups(file, order);
+  const sources = backups.newest ? [backups.newest.location, file.backup?.to] : [];
+  return { backups, canRestore: restoreFrom !== undefined && sources.includes(restoreFrom) };
+}
+
 function ifPast(time: string | undefined): string | undefined {
   return time !== undefined && Date.now() > Date.parse(time) ? time : undefined;
 }
@@ -164,7 +189,7 @@ function throttled(onNotice: (message: string) => void): (reason: string) => voi
 /** With a throwaway certificate: the response is authenticated by its MAC. */
 async function listenAsEmpty(
   order: AutoOrder,
-  self: EmptyState,
+  state: () => EmptyState,
   notify: (reason: string) => void,
 ): ReturnType<typeof listenForRegions> {
   const x509 = await import("../../core/crypto/certificate-authority.ts");
@@ -177,7 +202,7 @@ async function listenAsEmpty(
     certificates: { ...pair, ca: ca.cert },
     answer: (received) =>
       received.call === "hello"
-        ? serveHello(received, readClusterSecret(order.clusterSecretFile), () => self)
+        ? serveHello(received, readClusterSecret(order.clusterSecretFile), state)
         : Promise.reject(refuseCall("no_leader", {})),
     onInternalError: (error) => {
       notify(`it failed to respond to another member (${String(error)})`);

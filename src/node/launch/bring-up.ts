@@ -1,10 +1,9 @@
 // What `holdfast server` does once its node runs: waits until it serves, finishes a bootstrap, and
 // reports each stage to the command line.
 import { existsSync, readFileSync, rmSync } from "node:fs";
-import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { RefusedError } from "../../contract/errors/errors.ts";
-import type { LaunchEvent, ReadyEvent } from "../../contract/local/launch-order.ts";
+import type { LaunchEvent, ManagedOrder, ReadyEvent } from "../../contract/local/launch-order.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { members } from "../../core/raft/configuration.ts";
 import { ownAddresses } from "../../features/replication/api.ts";
@@ -16,13 +15,14 @@ import type { ServiceDeps } from "../../core/services/deps.ts";
 import { nodeCaller } from "../../core/services/node-caller.ts";
 import type { RunningNode } from "../assembly.ts";
 import type { Configuration } from "../config/config.ts";
-import { createFirstUser, writeAdminEnv } from "./first-user.ts";
+import { createFirstUser, finishBootstrap, updateAdminEnv } from "./first-user.ts";
 import {
+  adminFiles,
   storeConfiguration,
   storedConfiguration,
   type NodeDirectory,
 } from "../config/node-directory.ts";
-import type { ManagedOrder } from "./prepare.ts";
+import { listKeyFiles } from "../config/named-files.ts";
 import { certificateAuthority } from "../certificates/feature.ts";
 
 export interface Launch {
@@ -57,34 +57,30 @@ export async function bringUp(launch: Launch): Promise<void> {
   await until(() => node.providedBy(certificateAuthority).isCurrent && hasLeader(node.services));
   clearTimeout(notice);
 
-  const bootstrap = existsSync(directory.pendingAdminEnv)
-    ? await finishBootstrap(launch)
-    : undefined;
-  // These can be derived from the cluster secret, so the volume need not hold them.
-  if (order.kind === "auto") rmSync(directory.pendingAdminEnv, { force: true });
-  writeAdminEnv(directory, configuration, order.tlsCa);
-  const keyFiles = unseal.flatMap((source) => (source.kind === "key_file" ? source.file : []));
-  const keyBesideData = keyFiles.find((file) => dirname(file) === directory.root);
+  const bootstrap = existsSync(directory.bootstrapping) ? await bootstrapRegion(launch) : undefined;
+  if (bootstrap === undefined) updateAdminEnv(order, configuration);
+  else finishBootstrap(directory, order, configuration);
+  const [keyFile] = listKeyFiles(configuration);
   const { grpc, https } = advertise;
-  report({ kind: "ready", nodeId, region, grpc, https, bootstrap, keyBesideData });
+  report({ kind: "ready", nodeId, region, grpc, https, bootstrap, keyFile });
 }
 
 async function requestUnsealing({ node, directory, report }: Launch): Promise<void> {
   const { view } = node.services.group;
   const canCreateKeys = (): boolean =>
-    existsSync(directory.pendingAdminEnv) && hasLeader(node.services);
+    existsSync(directory.bootstrapping) && hasLeader(node.services);
   await until(() => view.keyring() !== undefined || canCreateKeys());
   report({ kind: view.keyring() === undefined ? "needs_seal" : "sealed" });
 }
 
-async function finishBootstrap(launch: Launch): Promise<ReadyEvent["bootstrap"]> {
+async function bootstrapRegion(launch: Launch): Promise<ReadyEvent["bootstrap"]> {
   const { order, directory, configuration } = launch;
   const { services } = launch.node;
   const call = () => {
     const deadlineMs = services.clock.monotonicMs() + proposalMs;
     return { deps: services, caller: nodeCaller(services, configuration.nodeId, { deadlineMs }) };
   };
-  const user = await retried(() => createFirstUser(call(), directory, configuration));
+  const user = await retried(() => createFirstUser(call(), order, configuration));
   await retried(() => keepMissingSettings(call(), directory));
   // A join token names the region port, which the node announces once it leads.
   const { region: address = "" } = configuration.advertise ?? configuration.listen;
@@ -95,7 +91,7 @@ async function finishBootstrap(launch: Launch): Promise<ReadyEvent["bootstrap"]>
     const { token } = await retried(() => invite(call(), { lifetimeSeconds: joinTokenSeconds }));
     joinTokens.push(token);
   }
-  writeDurableFile(directory.joinTokens, `${joinTokens.join("\n")}\n`, "owner");
+  writeDurableFile(adminFiles(order).joinTokens, `${joinTokens.join("\n")}\n`, "owner");
   return { user, joinTokens };
 }
 

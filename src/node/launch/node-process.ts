@@ -5,7 +5,7 @@ import { parseArgs } from "node:util";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { InvariantViolation } from "../../base/assert.ts";
 import { later, systemClock } from "../../base/clock.ts";
-import type { LaunchEvent, LaunchOrder } from "../../contract/local/launch-order.ts";
+import type { LaunchEvent, LaunchOrder, ManagedOrder } from "../../contract/local/launch-order.ts";
 import { createLog, type Log } from "../../core/observability/log.ts";
 import { holdsData } from "../../core/storage/watermark-file.ts";
 import { startNode, type RunningNode } from "../assembly.ts";
@@ -76,10 +76,7 @@ function exitNow(): never {
 async function run(
   configuration: Configuration,
   log: Log,
-  {
-    member,
-    serverCaFile,
-  }: { member?: AutoMember | undefined; serverCaFile?: string | undefined } = {},
+  { member, order }: { member?: AutoMember | undefined; order?: ManagedOrder } = {},
 ): Promise<RunningNode> {
   process.on("uncaughtException", endWith);
   process.on("unhandledRejection", endWith);
@@ -89,7 +86,8 @@ async function run(
     later,
     env: process.env,
     onFatal: endWith,
-    serverCaFile,
+    serverCaFile: order?.tlsCa,
+    passphraseFile: order && findPassphraseFile(order),
     serveDiscovery: member?.answer.bind(member),
   });
   nodeLog = log;
@@ -118,6 +116,12 @@ async function run(
   return node;
 }
 
+/** The `--unseal-file` of a restore unseals the node at each start too, unless its keys are new. */
+function findPassphraseFile(order: ManagedOrder): string | undefined {
+  const isUsed = order.kind === "restore" && !order.newKeys;
+  return order.passphraseFile ?? (isUsed ? order.unsealFile : undefined);
+}
+
 async function launch(): Promise<void> {
   // `holdfast server` was killed. A node that outlived it would block the restart.
   const die = (): void => void process.kill(process.pid, "SIGKILL");
@@ -138,7 +142,7 @@ async function launch(): Promise<void> {
   });
   const { configuration, log } = configured(directory.config);
   const member = order.kind === "auto" ? new AutoMember(order, configuration, log) : undefined;
-  const node = await run(configuration, log, { member, serverCaFile: order.tlsCa });
+  const node = await run(configuration, log, { member, order });
   member?.replaceLostMembers(node.services).catch(endWith);
   await bringUp({ order, directory, configuration, node, report });
 }

@@ -2,24 +2,26 @@
 // same command runs at every restart, and after a crash at any point, so each step first checks
 // what the directory holds. Only a node without data ever bootstraps or joins a region.
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
-import { resolve } from "node:path";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import { clusterId, nodeId } from "../../base/ids.ts";
 import { revokeGroupAccess } from "../../base/private-file.ts";
 import { numberedNodeId, parseJoinToken, type JoinToken } from "../../contract/join-token.ts";
-import type {
-  AutoOrder,
-  InitOrder,
-  JoinOrder,
-  RestoreOrder,
+import {
+  isUnsealedManually,
+  usualKeyFile,
+  type AutoOrder,
+  type InitOrder,
+  type JoinOrder,
+  type ManagedOrder,
 } from "../../contract/local/launch-order.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { tokenDigest, namedAuthorities } from "../../core/consensus/membership/join-admission.ts";
 import type { SigningRequest } from "../../core/crypto/certificate-authority.ts";
 import { certificatesIn } from "../../core/crypto/certificate-text.ts";
+import { isUnsealKeyOf } from "../../core/crypto/open-keyring.ts";
+import { loadUnsealKeyFile } from "../../core/crypto/unseal-key-file.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
-import { keyBytes } from "../../core/crypto/secret-key.ts";
 import { holdsData } from "../../core/storage/watermark-file.ts";
 import { everTrusted, installBundle } from "../certificates/bundle-file.ts";
 import type { Enrolled } from "../certificates/enrollment.ts";
@@ -27,11 +29,13 @@ import { certificateProfiles, writeCertificate } from "../certificates/managed-c
 import { checkConfiguration, type ConfigurationFile } from "../config/config.ts";
 import { autoConfiguration, awaitFirstStep, requireValidMembers } from "./auto-start.ts";
 import { enroll } from "./enroll.ts";
-import { createPendingCredentials } from "./first-user.ts";
+import { beginBootstrap } from "./first-user.ts";
 import {
   addressesOf,
+  createKeyFile,
   defaults,
   hostNamesOf,
+  isInside,
   newConfiguration,
   storeConfiguration,
   storedConfiguration,
@@ -46,9 +50,13 @@ import {
   requireWritable,
 } from "../preflight.ts";
 import { isRestoredBy, restoreInto } from "./restore-into.ts";
+import {
+  requireAdminDir,
+  requireNoEarlierRegion,
+  requireSafeFlags,
+  resolveKeyFiles,
+} from "./safe-start.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-
-export type ManagedOrder = InitOrder | JoinOrder | RestoreOrder | AutoOrder;
 
 const foundWithinMs = 3_600_000;
 
@@ -90,12 +98,16 @@ export async function prepareDirectory(
   const warning = await requireFreePorts(addressesOf(order, stored).listen, "--listen HOST:PORT");
   if (warning !== undefined) onNotice(warning);
 
-  const file = configured(
-    stored !== undefined && hasData ? stored : await firstStart(order, directory, stored, onNotice),
-    order,
-  );
+  const base =
+    stored !== undefined && hasData ? stored : await firstStart(order, directory, stored, onNotice);
+  // Only a new region creates its key. Any other node keeps its seal if the key file is missing, as
+  // when a new Compose file names one.
+  const isKeyFileMissing = order.keyFile !== undefined && !existsSync(order.keyFile);
+  if (isKeyFileMissing) {
+    onNotice(`${order.keyFile} does not exist, so the node keeps the seal that it has.`);
+  }
+  const file = configured(base, isKeyFileMissing ? { ...order, keyFile: undefined } : order);
   storeConfiguration(directory, file);
-  if (file.start?.kind === "found" && !hasData) createKeyFile(directory, file);
   await ensureCertificates(directory, file);
 }
 
@@ -149,7 +161,7 @@ function restoreAdvice({ kind }: ManagedOrder, directory: NodeDirectory): string
 /** Repeating a finished restore would silently take the region back to that backup. */
 function isNewRestore(order: ManagedOrder, directory: NodeDirectory): boolean {
   if (order.kind !== "restore") return false;
-  return !isRestoredBy(order, directory) || existsSync(directory.pendingAdminEnv);
+  return !isRestoredBy(order, directory) || existsSync(directory.bootstrapping);
 }
 
 function requireSameRegion(
@@ -194,49 +206,52 @@ async function firstStart(
   stored: ConfigurationFile | undefined,
   onNotice: (message: string) => void,
 ): Promise<ConfigurationFile> {
+  const { region = defaults.region, account = defaults.account } = "region" in order ? order : {};
+  const blank = newConfiguration({
+    clusterId: systemEntropy.uuid(),
+    region,
+    account,
+    nodeId: numberedNodeId(region, 1),
+    compactAudit: true,
+    ...(isUnsealedManually(order) && { unseal: [{ kind: "by_hand" }] }),
+    ...(order.kind === "dev" && devSettings),
+  });
   // Flags that the schema rejects must not cost a join token or a restore.
-  const example = newConfiguration({ ...defaults, clusterId: "new", nodeId: "new" });
-  checkConfiguration("The flags", configured(example, order));
+  checkConfiguration("The flags", withFlags(blank, order));
+  const file = configured(blank, order);
+  if (order.kind === "join") return joining(order, directory, stored);
   if (order.kind === "auto") {
-    const { region, account = defaults.account, restoreFrom } = order;
-    checkConfiguration("The flags", withFlags({ ...example, region, account }, order));
-    const token = await awaitFirstStep(order, onNotice);
+    const token = await awaitFirstStep(order, file, onNotice);
     // An earlier attempt to bootstrap may have been interrupted.
-    for (const path of [directory.pendingAdminEnv, directory.restoredFrom]) {
+    for (const path of [directory.bootstrapping, directory.restoredFrom]) {
       rmSync(path, { force: true });
     }
     if (token !== undefined) return joining({ ...order, kind: "join", token }, directory, stored);
-    if (restoreFrom !== undefined) {
-      return restoreInto({ ...order, file: restoreFrom }, directory, stored, onNotice);
+    if (order.restoreFrom !== undefined) {
+      return restoreInto({ ...order, file: order.restoreFrom }, directory, stored, onNotice);
     }
   }
-  if (order.kind === "join") return joining(order, directory, stored);
+  requireSafeFlags(order, file);
+  if (order.kind !== "auto") requireAdminDir(order, file, directory);
   if (order.kind === "restore") return restoreInto(order, directory, stored, onNotice);
-  return founding(order, directory);
+  return founding(order, directory, file);
 }
 
 async function founding(
   order: InitOrder | AutoOrder,
   directory: NodeDirectory,
+  file: ConfigurationFile,
 ): Promise<ConfigurationFile> {
-  const { region = defaults.region, account = defaults.account } = order;
-  const file = withFlags(
-    newConfiguration({
-      clusterId: systemEntropy.uuid(),
-      region,
-      account,
-      nodeId: numberedNodeId(region, 1),
-      start: { kind: "found", until: new Date(Date.now() + foundWithinMs).toISOString() },
-      compactAudit: true,
-      ...(order.isUnsealedManually && { unseal: [{ kind: "by_hand" }] }),
-      ...(order.kind === "dev" && devSettings),
-    }),
-    order,
-  );
-  checkConfiguration("The flags", file);
   if (order.kind === "init") await requireNoRegionAt(file.listen.peer, directory);
-  createPendingCredentials(directory, order, file.clusterId);
-  return file;
+  if (order.kind !== "auto") await requireNoEarlierRegion(order, file, directory);
+  for (const path of resolveKeyFiles(file, directory.root)) {
+    createKeyFile(path);
+    // A file that exists may be no key, and must then leave no credentials behind.
+    loadUnsealKeyFile(path)[Symbol.dispose]();
+  }
+  beginBootstrap(directory, order);
+  const until = new Date(Date.now() + foundWithinMs).toISOString();
+  return { ...file, start: { kind: "found", until } };
 }
 
 async function joining(
@@ -245,19 +260,17 @@ async function joining(
   stored: ConfigurationFile | undefined,
 ): Promise<ConfigurationFile> {
   const token = tokenOf(order);
-  if (stored !== undefined && hasEnrolledWith(token, stored)) return withFlags(stored, order);
+  if (stored !== undefined && hasEnrolledWith(token, stored)) return stored;
   const { peer, server } = await signingRequests(directory);
-  const keyFile = order.keyFile ?? directory.unsealKey;
+  const keyFile = order.keyFile ?? (order.dev ? directory.unsealKey : undefined);
   const enrolled = await enroll(token, {
     peerCsr: peer.csr,
     serverCsr: server.csr,
     hostNames: hostNamesOf({}, addressesOf(order), order),
-    needsUnsealKey: order.keyFile === undefined || !existsSync(order.keyFile),
+    needsUnsealKey: keyFile !== undefined && !existsSync(keyFile),
   });
-  requireUnsealSource(order, enrolled);
-  if (enrolled.unsealKey !== undefined) {
-    writeDurableFile(keyFile, `${enrolled.unsealKey}\n`, "owner");
-  }
+  requireUnsealSource({ ...order, keyFile }, enrolled);
+  if (keyFile && enrolled.unsealKey !== undefined) createKeyFile(keyFile, enrolled.unsealKey);
   const { generation, settings } = enrolled;
   installBundle(directory.ca, enrolled.bundle, { clusterId: settings.clusterId, generation });
   writeCertificate(directory.peerCertificate, { cert: enrolled.peerCertificate, key: peer.key });
@@ -265,12 +278,11 @@ async function joining(
     cert: enrolled.serverCertificate,
     key: server.key,
   });
-  const file = newConfiguration({
+  return newConfiguration({
     ...settings,
     start: { kind: "join", token: token.credential, through: [...enrolled.through] },
     ...(enrolled.seal !== "key_file" && { unseal: [{ kind: "by_hand" }] }),
   });
-  return withFlags(file, order);
 }
 
 function hasEnrolledWith({ credential }: JoinToken, { start }: ConfigurationFile): boolean {
@@ -287,22 +299,34 @@ function tokenOf({ token }: JoinOrder): JoinToken {
   );
 }
 
-function requireUnsealSource(
-  { keyFile, keyProgram }: JoinOrder,
-  { seal, unsealKey }: Enrolled,
+export function requireUnsealSource(
+  { keyFile, keyProgram, dataDir, dev }: JoinOrder,
+  { seal, unsealKey, keyCheck }: Enrolled,
 ): void {
   // A program is never taken from the region: a pasted token must not be able to run one.
   if (seal === "command" && keyProgram === undefined) {
     throw new ConfigurationError(
-      "The region is sealed by a key program: run this again with the --key-program of its nodes",
+      "The region is sealed by a key program: run this again with the --key-program of its nodes, and no --key-file",
     );
   }
-  const hasKey = unsealKey !== undefined || (keyFile !== undefined && existsSync(keyFile));
-  if (seal === "key_file" && !hasKey) {
+  if (seal !== "key_file") return;
+  if (keyFile === undefined || (!dev && isInside(keyFile, dataDir))) {
     throw new ConfigurationError(
-      "The region's leader has no copy of the unseal key to send: run this again with --key-file",
+      `The node must keep the region's unseal key outside its data directory: run this again with a flag such as --key-file ${usualKeyFile}, or with --dev for a trial`,
     );
   }
+  if (unsealKey === undefined && !existsSync(keyFile)) {
+    throw new ConfigurationError(
+      `The region's leader has no copy of the unseal key to send: put the key into ${keyFile}, and run this again`,
+    );
+  }
+  if (keyCheck === undefined || !existsSync(keyFile)) return;
+  using key = loadUnsealKeyFile(keyFile);
+  const unsealCommitment = Uint8Array.fromHex(keyCheck.commitment);
+  if (isUnsealKeyOf({ sealId: keyCheck.sealId, unsealCommitment }, key)) return;
+  throw new ConfigurationError(
+    `${keyFile} is not the region's unseal key, but earlier backups may need it: move it away, and run this again`,
+  );
 }
 
 type SigningRequests = Readonly<Record<"peer" | "server", SigningRequest>>;
@@ -316,19 +340,6 @@ async function signingRequests(directory: NodeDirectory): Promise<SigningRequest
     writeDurableFile(directory.signingRequests, JSON.stringify(requests), "owner");
   }
   return JSON.parse(readFileSync(directory.signingRequests, "utf8")) as SigningRequests;
-}
-
-/** Never overwrites a key file: it may hold the only key that decrypts a backup. */
-function createKeyFile({ root }: NodeDirectory, { unseal = [] }: ConfigurationFile): void {
-  for (const source of unseal.filter((each) => each.kind === "key_file")) {
-    const path = resolve(root, source.file);
-    if (existsSync(path)) continue;
-    writeDurableFile(
-      path,
-      `${Buffer.from(systemEntropy.bytes(keyBytes)).toString("hex")}\n`,
-      "owner",
-    );
-  }
 }
 
 /**

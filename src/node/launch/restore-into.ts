@@ -22,7 +22,7 @@ import { KeyCommandError } from "../../core/crypto/key-command.ts";
 import type { OpenConverter } from "../offline/restore-backup.ts";
 import { OfflineRefusal } from "../offline/report.ts";
 import { autoConfiguration } from "./auto-start.ts";
-import { createPendingCredentials } from "./first-user.ts";
+import { beginBootstrap } from "./first-user.ts";
 import { requireNoRegionAt } from "../preflight.ts";
 
 type Order = (RestoreOrder | AutoOrder) & Pick<RestoreOrder, "file" | "unsealFile" | "newKeys">;
@@ -70,7 +70,7 @@ export async function restoreInto(
         file = withFlags(configuration, { ...order, keyFile });
         if (order.kind === "auto") file = autoConfiguration(file, order);
         // The data comes last and atomically: a crash before it restores again.
-        createPendingCredentials(directory, order, clusterId);
+        beginBootstrap(directory, order);
         writeDurableFile(directory.restoredFrom, sourceOf(order), "owner");
         storeConfiguration(directory, file);
         const missing = missingSettings(backup.settings, configurationSchema.parse(file));

@@ -1,8 +1,7 @@
 // `server restore --new-keys`: opens the backup's keys and generates the new ones. The new unseal
 // key is durable before any data depends on it.
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { assert } from "../../base/assert.ts";
-import { hex } from "../../base/bytes.ts";
 import { systemClock } from "../../base/clock.ts";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { systemEntropy as entropy } from "../../base/entropy.ts";
@@ -20,7 +19,7 @@ import {
   keyFileSource,
   type SealingKey,
 } from "../../core/services/unsealing/unseal-key-sources.ts";
-import type { NodeDirectory } from "../config/node-directory.ts";
+import { adminFiles, createKeyFile, type NodeDirectory } from "../config/node-directory.ts";
 import { keyProgramTimeoutMs, openBackupKeys } from "../offline/backup-keys.ts";
 import type { OpenConverter } from "../offline/restore-backup.ts";
 import { rowsUnderNewKeys } from "./convert-rows.ts";
@@ -43,7 +42,9 @@ export function newKeysFor(order: RestoreOrder, directory: NodeDirectory): OpenC
     const old = backup.keyring;
     assert(old !== undefined, "the backup's keys were opened");
     // Shares of an interrupted attempt unseal nothing.
-    if (existsSync(directory.pendingAdminEnv)) rmSync(directory.unsealShares, { force: true });
+    if (existsSync(directory.bootstrapping)) {
+      rmSync(adminFiles(order).unsealShares, { force: true });
+    }
     const seal = await newSeal(order, directory, home, old);
     using unsealKey = seal.unsealKey;
     requireNew(old, unsealKey);
@@ -68,12 +69,13 @@ export function newKeysFor(order: RestoreOrder, directory: NodeDirectory): OpenC
 }
 
 async function newSeal(
-  { keyFile, keyProgram: program, manualSeal }: RestoreOrder,
+  order: RestoreOrder,
   directory: NodeDirectory,
   home: KeyringHome,
   old: KeyringRecord,
 ): Promise<SealingKey> {
-  if (manualSeal !== undefined) return newManualSeal(manualSeal, directory, old);
+  const { keyFile, keyProgram: program, manualSeal } = order;
+  if (manualSeal !== undefined) return newManualSeal(manualSeal, order, old);
   if (program !== undefined) {
     return commandSource({ program, timeoutMs: keyProgramTimeoutMs }, { home, entropy }).draw();
   }
@@ -84,19 +86,21 @@ async function newSeal(
     );
   }
   const path = keyFile ?? directory.unsealKey;
-  if (!existsSync(path)) writeDurableFile(path, `${hex(entropy.bytes(keyBytes))}\n`, "owner");
+  createKeyFile(path);
   return keyFileSource(path).draw();
 }
 
 async function newManualSeal(
   next: NextSeal,
-  directory: NodeDirectory,
+  order: RestoreOrder,
   old: KeyringRecord,
 ): Promise<SealingKey> {
   if (next.kind === "shares") {
     const unsealKey = SecretKey.take(entropy.bytes(keyBytes));
     const { shares, source } = splitKey(unsealKey, next, entropy);
-    writeDurableFile(directory.unsealShares, `${shares.join("\n")}\n`, "owner");
+    const { root, unsealShares } = adminFiles(order);
+    mkdirSync(root, { recursive: true, mode: 0o700 });
+    writeDurableFile(unsealShares, `${shares.join("\n")}\n`, "owner");
     return { unsealKey, source };
   }
   assert(next.kind === "passphrase", "a manual seal is shares or a passphrase");

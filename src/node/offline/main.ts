@@ -12,6 +12,7 @@ import { verifyAudit } from "./verify-audit.ts";
 import { fetchCredentials } from "./fetch-credentials.ts";
 import { lintPolicies } from "./lint-policies.ts";
 import { makeAdministrator } from "./make-administrator.ts";
+import { moveKeys } from "./move-keys.ts";
 import { extractSecret, listBackup } from "./read-secrets.ts";
 import { reinstateNode } from "./reinstate.ts";
 import { OfflineRefusal, reportIn, type Report } from "./report.ts";
@@ -52,6 +53,8 @@ function carryOut(order: OfflineOrder, form: string): Promise<Report | undefined
       return forceCluster(order);
     case "reinstate":
       return reinstateNode(order);
+    case "move_keys":
+      return moveKeys(order);
   }
 }
 

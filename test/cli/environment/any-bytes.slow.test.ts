@@ -67,12 +67,12 @@ const waysIn: Record<string, WayIn> = {
     });
     return { exitCode: run.status, stderr: run.stderr.toString() };
   },
-  // The command removes one final line break, which could be a CR LF.
+  // The command removes the final line break of a single line, which could be a CR LF.
   "a pipe to set": (space, name, bytes) =>
     inProcess(
       space,
       ["set", "-e", `${space.app}/dev/`, name],
-      Buffer.concat([bytes, Buffer.from("\r\n")]),
+      /\n[^\r\n]/.test(String(bytes)) ? bytes : Buffer.concat([bytes, Buffer.from("\r\n")]),
     ),
   "secret create": (space, name, bytes) =>
     inProcess(
@@ -81,7 +81,7 @@ const waysIn: Record<string, WayIn> = {
         "secret",
         "create",
         `${space.app}/dev/${name}`,
-        "--value-stdin",
+        "--value-file=-",
         ...(isUtf8(bytes) ? [] : ["--binary"]),
       ],
       bytes,

@@ -76,13 +76,15 @@ describe("an environment on the command line", () => {
 
     assert.equal(readFileSync(join(dev.root, "holdfast.yaml"), "utf8"), written);
     assert.equal(parseProject(written).application, `${dev.app}/`);
-    await dev.fails("setup other", /it exists/);
+    await dev.fails("setup other", /holdfast.yaml" exists/);
     await dev.fails("setup APP/dev --force", /looks like one environment/);
     for (const line of ["list -e prod", "get -e prod A", "diff dev prod", "run -e prod true"]) {
       const level = line.startsWith("list") ? "list" : "read";
       await dev.fails(line, new RegExp(`holdfast access request ${level} APP/prod/`));
     }
     await dev.fails("list -e prod", /You have no grant on APP\/prod\//);
+    await admin.ok("setup APP-next --force");
+    assert.match(readFileSync(join(dev.root, "holdfast.yaml"), "utf8"), /application: \S+-next/);
   });
 
   it("says before it prompts that an environment may only be requested", async () => {
@@ -138,7 +140,7 @@ describe("an environment on the command line", () => {
     ]) {
       await space.fails(line, /Expected NAME=VALUE/);
     }
-    await space.fails("set A=1 B={{holdfast:nowhere/x}}", /nowhere\/x, which does not exist/);
+    await space.fails("set A=1 B={{holdfast:nowhere/x}}", /nowhere\/x, which would not exist/);
     await space.fails("set -e qa A=1", /no environment "qa"; name one of dev, staging, prod/);
     await space.fails("secret set APP/dev/ A=hunter2", /holdfast set NAME=VALUE -e APP\/dev\//);
     await new Workspace(node).fails("set A=1", /holdfast setup/);
@@ -197,7 +199,7 @@ describe("an environment on the command line", () => {
     assert.deepEqual([DB_PASSWORD, CACHE_PASSWORD], ["hunter2", "c"]);
     assert.match(promoted, /its reference to APP\/dev\/db becomes \.\/db/);
     assert.equal(await space.ok("get -e staging URL"), "of-staging");
-    assert.match(await space.ok("set URL=fixed"), /no longer refers to APP\/dev\/db/);
+    await space.fails("set URL=fixed", /no longer follow the rotated APP\/dev\/db/);
   });
 
   async function rotate(secretId: string): Promise<void> {
@@ -310,8 +312,9 @@ describe("an environment on the command line", () => {
     const space = Workspace.project(node);
     space.write(".env", "NODE_OPTIONS=--no-warnings\nhttp_proxy=http://127.0.0.1:1\n");
 
-    assert.match(await space.ok("import .env --yes"), /NODE_OPTIONS .*will not start with it/);
-    await space.fails("set LD_PRELOAD=x.so", /will not start with it[^]*--yes/);
+    await space.fails("import .env --yes", /NODE_OPTIONS: .*--allow NODE_OPTIONS[^]*--force/);
+    await space.ok("import .env --yes --force");
+    await space.fails("set LD_PRELOAD=x.so", /LD_PRELOAD: [^]*--force/);
     await space.fails("run -- true", /--env 'NODE_OPTIONS=APP\/dev\/NODE_OPTIONS'/);
 
     assert.deepEqual(await space.variables("--env NODE_OPTIONS=APP/dev/NODE_OPTIONS"), {
@@ -456,14 +459,6 @@ describe("an environment on the command line", () => {
     assert.match(
       (await space.type("run true")).stderr,
       /FLAGS is split into its keys.*-e APP\/dev\//,
-    );
-    assert.match(
-      (await space.type("run --from-prefix APP/dev true")).stderr,
-      /also matches APP\/dev2\/B/,
-    );
-    assert.match(
-      await space.ok("import a.env --prefix APP/qa --dry-run"),
-      /no final slash.*-e APP\/qa\//,
     );
     await space.fails("set A=1", /has version 1.*holdfast setup/);
     await space.ok("copy APP/dev APP/qa --key DB_HOST --yes");

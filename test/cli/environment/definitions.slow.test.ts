@@ -68,10 +68,10 @@ describe("a defined environment on the command line", () => {
   it("is deleted without the environments inside it, and by force if one includes it", async () => {
     const admin = await withStaging();
     await admin.store({ "staging/eu/OWN": "1" });
-    await admin.ok("env create APP/staging/eu/ --include staging --yes");
+    await admin.ok("env create APP/staging/eu/ --include staging --yes --force");
 
     assert.match(await admin.ok("env show staging"), /IncludedBy\W+APP\/staging\/eu\//);
-    await admin.fails("env delete staging --yes", /In APP\/staging\/eu\/.*--force/);
+    await admin.fails("env delete staging --yes", /APP\/staging\/eu\/ would no longer[^]*--force/);
     await admin.fails("env delete staging --force", /Nothing was changed: type "yes"/);
     await admin.ok("env delete staging --force", { stdin: "yes\n" });
 
@@ -91,7 +91,7 @@ describe("a defined environment on the command line", () => {
 
     const { stderr } = await admin.type("env update staging --include mail");
 
-    assert.match(stderr, /locked out.* run "holdfast access grant readers\/APP\/staging\/ read/);
+    assert.match(stderr, /locked out[^]* run "holdfast access grant readers\/APP\/staging\/ read/);
   });
 
   it("names the readers whom a new source locks out, before it adds one", async () => {
@@ -102,8 +102,8 @@ describe("a defined environment on the command line", () => {
 
     const { stderr, exitCode } = await admin.type("env update staging --include mail");
     assert.deepEqual(stderr.match(/\S+(?= will be locked out)/gm), ["user/web-APP"]);
-    assert.equal(exitCode, 2);
-    await admin.ok("env update staging --include mail --remove-include shared --yes");
+    assert.equal(exitCode, 1);
+    await admin.ok("env update staging --include mail --remove-include shared --yes --force");
 
     assert.deepEqual(await served(admin, "staging/"), { HOST: "staging", KEY: "hunter2" });
   });
@@ -125,6 +125,7 @@ describe("a defined environment on the command line", () => {
   it("may start with a slash, and names the rule that another folder breaks", async () => {
     const admin = new Workspace(node);
     await admin.ok("setup /APP");
+    await admin.ok("env create /APP/base/");
     await admin.ok("set -e /APP/base/ HOST=base URL=//{{holdfast:./HOST}}");
     await admin.ok("env update prod --include /APP/base/ --yes");
     await admin.ok("set -e prod HOST=prod");
@@ -142,9 +143,10 @@ describe("a defined environment on the command line", () => {
     await admin.store({ "keys/K": "k" });
     await admin.as("web", "read APP/staging/ APP/shared/");
 
-    const { stderr } = await admin.type("set A={{holdfast:APP/keys/K}} B={{holdfast:APP/keys/K}}");
+    const line = "set A={{holdfast:APP/keys/K}} B={{holdfast:APP/keys/K}}";
 
-    assert.match(stderr, /user\/web-APP will be locked out/);
+    await admin.fails(line, /user\/web-APP will be locked out/);
+    await admin.ok(`${line} --force`);
     assert.equal((await admin.type("unset A")).stderr, "");
     assert.match((await admin.type("unset B")).stderr, /--remove-use APP\/keys\/K/);
   });
@@ -170,14 +172,14 @@ describe("a defined environment on the command line", () => {
     assert.match(await admin.ok(removal), /still includes APP\/shared\//);
   });
 
-  it("takes a confirmed guarded variable with a warning, but no break beside it", async () => {
+  it("takes a guarded variable by force, and says how to run with it", async () => {
     const admin = await withStaging();
     await admin.store({ "keys/K": "k", "x/K": "{{holdfast:APP/keys/K}}", "x/NODE_OPTIONS": "-v" });
-    await admin.ok("env create APP/x/ --use APP/keys/K --allow NODE_OPTIONS --yes");
+    await admin.ok("env create APP/x/ --use APP/keys/K --allow NODE_OPTIONS --yes --force");
     const stdin = "NODE_OPTIONS=--no-warnings\n";
 
     await admin.fails("promote APP/x/ staging --yes", /staging\/ --use APP\/keys\/K/);
-    const { exitCode, stdout, stderr } = await admin.type("import - --yes", { stdin });
+    const { exitCode, stdout, stderr } = await admin.type("import - --yes --force", { stdin });
 
     assert.equal(exitCode, 0, stderr);
     assert.match(stderr, /--allow NODE_OPTIONS/);
@@ -204,17 +206,15 @@ describe("a defined environment on the command line", () => {
     assert.deepEqual(await served(admin, "prod/"), { A: "1" });
   });
 
-  it("returns as advised after its deletion, with a warning if it is broken", async () => {
+  it("returns as advised after its deletion, but only by force if it is broken", async () => {
     const admin = await withStaging();
     await admin.ok("env create qa --include staging");
     await admin.store({ "staging/OLD": "1", "qa/A": "{{holdfast:./OLD}}" });
     const [, undo = ""] = /"holdfast (.*)"/.exec(await admin.ok("env delete qa --yes")) ?? [];
     await admin.ok("unset OLD");
 
-    assert.match(
-      (await admin.type(`${undo} --yes`)).stderr,
-      /APP\/qa\/ would no longer resolve: A/,
-    );
+    await admin.fails(`${undo} --yes`, /APP\/qa\/ would no longer resolve: A/);
+    await admin.ok(`${undo} --yes --force`);
     await admin.ok("set OLD=3");
     assert.equal(await admin.ok("get -e qa A"), "3");
   });

@@ -152,7 +152,7 @@ describe("holdfast edit", () => {
   });
 
   it("keeps a renamed setting a setting, unless its name suggests a credential", async () => {
-    await space.ok("set REGION=eu-west TITLE=Shop");
+    await space.ok("set REGION=eu-west-1 TITLE=production");
 
     const plan = await space.ok(
       "edit --yes",

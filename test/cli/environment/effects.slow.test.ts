@@ -35,7 +35,7 @@ describe("the effect in a command's plan", () => {
     await admin.store({ "keys/KEY": "key", "prod/URL": "//{{holdfast:./HOST}}" });
     await ok("set -e APP/shared/ HOST=db1 --plain");
     await ok("env create APP/shared/");
-    await ok("env create APP/prod/ --include APP/shared/ --share");
+    await ok("env create APP/prod/ --include APP/shared/ --share --no-protect");
   });
 
   it("shows a setting's values to its readers if it reaches other environments", async () => {
@@ -67,11 +67,11 @@ describe("the effect in a command's plan", () => {
     await ok("access grant readers/APP/shared/ read APP/keys/");
     assert.match(
       await run("unset -e APP/shared/ HOST", platform, "no"),
-      /1 environment that you may not see would stop[^]*exit 1$/,
+      /1 environment that you may not see would stop[^]*exit 2$/,
     );
     assert.match(
       await run(`set -e APP/shared/ ${refer}`, platform, "no"),
-      /may also need[^]*exit 2$/,
+      /may be locked out[^]*exit 2$/,
     );
     assert.match(await run("set -e APP/shared/ HOST=db2", platform, "no"), /exit 0$/);
   });
@@ -81,7 +81,7 @@ describe("the effect in a command's plan", () => {
     for (const level of ["list", "read"]) await admin.as(level, `${level} APP/qa/`);
     assert.match(
       await run("env update APP/qa/ --include APP/keys/ --yes"),
-      /: user\/read-APP will be locked out/,
+      /, user\/read-APP will be locked out/,
     );
   });
 
@@ -89,7 +89,7 @@ describe("the effect in a command's plan", () => {
     for (const name of "abcdef") await ok(`env create APP/${name}/ --include APP/prod/`);
     for (const line of ["unset -e APP/shared/ HOST", "env delete APP/shared/ --yes"]) {
       const text = await run(line);
-      assert.equal(new Set(text.match(/In APP\/\w+\//g)).size, 7, text);
+      assert.equal(new Set(text.match(/APP\/[a-fp]\w*\/(?= would no)/g)).size, 7, text);
       assert.match(text, /--force.*\nexit 1$/);
     }
   });
@@ -107,8 +107,8 @@ describe("the effect in a command's plan", () => {
     await ok("access create user/policy-APP --policy APP");
     const line = "env update APP/previews/1/ --include APP/keys/ --share";
 
-    assert.match(await run(line), /will be locked out[^]*exit 2$/);
-    const { LockedOut } = JSON.parse(await ok(`${line} --yes --output json`)) as {
+    assert.match(await run(line), /will be locked out[^]*exit 1$/);
+    const { LockedOut } = JSON.parse(await ok(`${line} --yes --force --output json`)) as {
       LockedOut: string[];
     };
     assert.deepEqual(LockedOut.sort(), ["user/guest-APP", "user/policy-APP"]);
@@ -132,9 +132,8 @@ describe("the effect in a command's plan", () => {
     assert.match(await ok("secret get APP/prod/", web), /key/);
   });
 
-  it("asks a lead about an unshared include, but only on a terminal", async () => {
+  it("tells a lead about an unshared include that locks nobody out", async () => {
     const lead = await admin.as("lead", "write APP/prod/", "read APP/keys/");
-    assert.match(await run(include, lead, "no"), /can also read APP\/keys\/[^]*exit 2$/);
     assert.match(await run(include, lead), /can also read APP\/keys\/[^]*exit 0$/);
   });
 
@@ -162,15 +161,16 @@ describe("the effect in a command's plan", () => {
     assert.match(await ok("secret get APP/prod/", web), /key/);
   });
 
-  it("asks before a secret command breaks an environment, but only on a terminal", async () => {
+  it("asks before a secret command breaks an environment, and refuses a script", async () => {
     const asked = /APP\/prod\/ would no longer resolve[^]*exit 2$/;
     admin.write("value", "{{holdfast:./ABSENT}}");
     const put = `secret put APP/shared/HOST --value-file ${admin.root}/value`;
     assert.match(await run(put, admin, "no"), asked);
-    await ok(put);
+    assert.match(await run(put), /add --force\.\nexit 1$/);
+    await ok(`${put} --force`);
     assert.match(await run("secret rollback APP/shared/HOST", admin, "no"), /exit 0$/);
     assert.match(await run("secret delete APP/shared/HOST", admin, "no"), asked);
-    assert.match(await run("secret delete APP/shared/HOST --yes", admin, "no"), /exit 0$/);
-    assert.match(await run("secret delete APP/shared/HOST --force", admin, "no"), /exit 0$/);
+    assert.match(await run("secret delete APP/shared/HOST --yes"), /exit 1$/);
+    assert.match(await run("secret delete APP/shared/HOST --yes --force"), /exit 0$/);
   });
 });

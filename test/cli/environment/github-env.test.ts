@@ -48,7 +48,6 @@ describe("export --github-env", () => {
     assert.deepEqual(log.commands, []);
     assert.equal(log.text, "The later steps of this job get 10 variables of hostile/.\n");
     for (const value of Object.values(hostileValues)) {
-      assert.ok(log.masks.has(value), value);
       for (const line of value.split(/[\r\n]/)) assert.match(log.hide(line), /^[\s*]*$/);
     }
   });
@@ -63,15 +62,54 @@ describe("export --github-env", () => {
     assert.equal(log.hide("inner-password tel:4711 :3000"), "*** *** :3000");
   });
 
+  it("masks no punctuation, switch or small number, and the strings inside JSON", async () => {
+    const ACCOUNT = '{\n  "type": "service_account",\n  "n": [1],\n  "private_key": "k7\\nk8"\n}';
+    await store("short/", { ACCOUNT, PASSWORD_MIN: "8", HOOKS: "true", LIST: "first-line\n---" });
+    await store("short/", { RATE: "0.1", LIMIT: "-1", PHP: '{\n "key": "wJalr\\/K7MD"\n}' });
+
+    const { log } = await step("-e short/");
+
+    const usual = "{ 8 true 0.1 -1 --- service_account }";
+    assert.equal(log.hide(usual), usual);
+    assert.equal(log.hide('first-line k7 k8 "key": "wJalr\\/K7MD"'), "*** *** *** ***");
+  });
+
   it("writes nothing if a name is refused, and lists every such name", async () => {
-    const names = ["ACTIONS_X", "BASH_ENV", "GITHUB_TOKEN", "HOLDFAST_ENDPOINT", "HTTPS_PROXY"];
-    names.push("NODE_OPTIONS", "Node_Options", "RUNNER_TEMP");
+    const names = [
+      "ACTIONS_ID_TOKEN_REQUEST_URL",
+      "GITHUB_SHA",
+      "GITHUB_TOKEN",
+      "HOLDFAST_ENDPOINT",
+    ];
+    names.push("NODE_OPTIONS", "Node_Options", "RUNNER_TEMP", "SSL_CERT_FILE");
     await store("names/", Object.fromEntries(["FINE", ...names].map((name) => [name, "value"])));
 
     const { exitCode, stdout, stderr, written } = await step("-e names/");
 
     assert.deepEqual({ exitCode, stdout, written }, { exitCode: 1, stdout: "", written: "" });
-    assert.deepEqual(stderr.match(/\w+(?= belongs| controls)/g), names);
+    assert.deepEqual(stderr.match(/\w+(?= belongs| could)/g), names);
+    const without = await step(`-e names/ --except ${names.join()}`);
+    assert.deepEqual(readEnvFile(without.written), { FINE: "value" });
+  });
+
+  it("gives ordinary names that begin with GITHUB_, and only those of --only", async () => {
+    const usual = { GITHUB_CLIENT_ID: "c1e5", HTTPS_PROXY: "http://localhost", RUNNER_COUNT: "2" };
+    Object.assign(usual, { GITHUB_ACTIONS_DEPLOY_KEY: "k3y" });
+    await store("usual/", usual);
+
+    assert.deepEqual(readEnvFile((await step("-e usual/")).written), usual);
+    const { written } = await step("-e usual/ --only RUNNER_COUNT");
+    assert.deepEqual(readEnvFile(written), { RUNNER_COUNT: "2" });
+    assert.match((await step("-e usual/ --only RUNNERS")).stderr, /no variable RUNNERS/);
+    assert.match((await step("-e usual/ --except RUNNERS")).stderr, /no variable RUNNERS/);
+  });
+
+  it("gives no variable that loads code, unless the environment allows it", async () => {
+    await store("loading/", { BASH_ENV: "/tmp/script" });
+
+    const { exitCode, written } = await step("-e loading/");
+
+    assert.deepEqual({ exitCode, written }, { exitCode: 1, written: "" });
   });
 
   const long = "x".repeat(50_000);

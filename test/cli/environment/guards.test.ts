@@ -53,10 +53,13 @@ describe("a command for an environment", () => {
     "env update APP/dev/ --remove-use APP/keys/MAIL": /does not have/,
     "env update APP/dev/ --offline 31d": /Cannot define/,
     "env update APP/dev/ --remove-include APP/base/": /no longer resolve/,
-    "env create APP/dev/db/ --force": /APP\/dev\/ will no longer get[^]*type "yes"/,
+    "env create APP/dev/db/ --yes": /APP\/dev\/ will no longer get[^]*--force/,
     "env delete APP/dev/": /type "yes"/,
-    "unset -e APP/base/ HOST": /In APP\/dev\//,
-    "unset -e APP/base/ HOST --dry-run": /In APP\/dev\//,
+    "unset -e APP/base/ HOST": /APP\/dev\/ would no longer resolve/,
+    "unset -e APP/base/ HOST --dry-run": /delete +HOST[^]*APP\/dev\/ would no longer resolve/,
+    "set -e APP/dev/ A={{holdfast:./B}} B={{holdfast:./A}}": /no longer resolve.*cycle/,
+    "set -e APP/dev/ A={{holdfast:./HOST#user}}": /no longer resolve: A/,
+    "set -e APP/dev/ A={{holdfast:": /no longer resolve: A/,
     "promote APP/dev/ APP/dev/": /folders are the same/,
     "promote APP/dev/ APP/prod/ HOST --yes": /is inherited/,
     "promote APP/keys/ APP/dev/ --propose --reason Why": /type "yes"/,
@@ -161,7 +164,7 @@ describe("a command for an environment", () => {
 
   it("does not use an outside secret that it copies, even beside a guarded variable", async () => {
     await admin.store({ "x/K": "{{holdfast:APP/keys/MAIL}}", "x/NODE_OPTIONS": "-v" });
-    await admin.typed("env create APP/x/ --use APP/keys/MAIL --allow NODE_OPTIONS --yes");
+    await admin.typed("env create APP/x/ --use APP/keys/MAIL --allow NODE_OPTIONS --force");
     await fails("promote APP/x/ APP/dev/ --yes", /dev\/ --use APP\/keys\/MAIL/);
   });
 
@@ -169,7 +172,7 @@ describe("a command for an environment", () => {
     const web = await admin.as("web", "read APP/dev/ APP/base/");
     const writer = await admin.as("writer", "write APP/");
     const line = "env update APP/dev/ --include APP/keys/";
-    await fails(line, /web-APP will be locked out[^]*type "yes"/);
+    await fails(`${line} --yes`, /web-APP will be locked out[^]*add --share/);
     assert.match(
       await ok(`${line} --propose --reason Why`, writer),
       /unless they can also read APP\/keys\//,
@@ -178,7 +181,7 @@ describe("a command for an environment", () => {
       await ok(`proposal show ${(await proposals())[0]?.proposalId}`),
       /will be locked out/,
     );
-    assert.match(await ok("set -e APP/dev/ A={{holdfast:APP/keys/MAIL}}"), /will be locked out/);
+    await fails("set -e APP/dev/ A={{holdfast:APP/keys/MAIL}}", /will be locked out/);
     await fails("set -e APP/dev/ B=1", /add --propose/, web, "Why\n");
   });
 
@@ -227,9 +230,18 @@ describe("a command for an environment", () => {
     }
   });
 
-  it("warns that it does not check more than one batch", async () => {
-    const variables = Array.from({ length: 501 }, (_, at) => `V${at}=1`).join(" ");
-    assert.match(await ok(`set -e APP/prod/ ${variables} --dry-run`), /exceed one batch/);
+  describe("with more variables than one batch holds", () => {
+    const others = Array.from({ length: 500 }, (_, at) => `V${at}=1`).join(" ");
+
+    it("accepts a reference to a variable of a later batch", async () => {
+      await ok(`set -e APP/dev/ A={{holdfast:./Z}} ${others} Z=last`);
+      assert.equal(await ok("get A -e APP/dev/"), "last");
+    });
+
+    it("refuses a reference to no variable before the first batch", async () => {
+      await fails(`set -e APP/dev/ ${others} Z={{holdfast:./NONE}}`, /no longer resolve: Z/);
+      await assertUnchanged();
+    });
   });
 
   it("masks a proposed value unless it is asked to show it", async () => {

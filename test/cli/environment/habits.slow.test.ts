@@ -69,7 +69,10 @@ describe("daily habits", () => {
       assert.equal(await details(), "first,2030-12-31,true");
       await dev.ok("set KEY=hunter2 --note second");
       assert.equal(await details(), "second,2030-12-31,true");
-      assert.match(await dev.ok("set KEY --generate --expires 90d"), /expires at \d{4}-/);
+      assert.match(
+        await dev.ok("set KEY --generate --existing overwrite --expires 90d"),
+        /expires at \d{4}-/,
+      );
       assert.match(await details(), /^second,[\d-]+T[\d:]+Z$/);
       await dev.fails("set KEY=hunter2 --expires 2030-02-30", /Expected a date/);
       await dev.fails("set KEY --note third", /No value was entered/);
@@ -93,7 +96,7 @@ describe("daily habits", () => {
       await space.ok("set KEY", { stdin: key });
       await space.ok("set TEXT", { stdin: "one\ntwo\n" });
 
-      assert.deepEqual(await space.variables(), { KEY: key, TEXT: "one\ntwo" });
+      assert.deepEqual(await space.variables(), { KEY: key, TEXT: "one\ntwo\n" });
     });
 
     it("show whole values as a program gets them, to a reader who asks", async () => {

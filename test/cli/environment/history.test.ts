@@ -108,7 +108,7 @@ describe("an environment's past on the command line", () => {
     await mark();
     await admin.store({ "prod/KEY": "key-3" });
 
-    await fails(`undo ${change} -e prod --yes`, /APP\/prod\/KEY changed again[^]*--force/);
+    await fails(`undo ${change} -e prod --yes`, /APP\/prod\/KEY was changed again[^]*--force/);
     await lead.typed(`undo ${change} -e prod --yes --force`);
 
     assert.deepEqual(await served(), {

@@ -66,7 +66,7 @@ describe("inherited variables on the command line", () => {
     });
     const owner = await space.as("olga", "write APP/base/");
 
-    await space.fails("unset -e APP/base/ A", /Nothing was changed.*In APP\/dev\/: X[^]*--force/);
+    await space.fails("unset -e APP/base/ A", /^Nothing.*APP\/dev\/ would no .*: X[^]*--force/);
     const forced = await space.type("unset -e APP/base/ A --force");
     const blind = await owner.type("unset -e APP/base/ B");
 
@@ -88,7 +88,7 @@ describe("inherited variables on the command line", () => {
     const line = "set -e APP/dev/ A={{holdfast:APP/keys/A}}";
 
     await dana.fails(line, /denied/i);
-    assert.match(await space.ok(line), /the environment now uses APP\/keys\/A/);
+    assert.match(await space.ok(`${line} --force`), /the environment now uses APP\/keys\/A/);
     assert.equal(await space.stored("dev/"), '{"A":"a","HOST":"base"}');
     await space.fails("promote APP/dev/ APP/prod/ A --yes", /APP\/prod\/ --use APP\/keys\/A/);
 
@@ -134,7 +134,7 @@ describe("inherited variables on the command line", () => {
     });
 
     const got = await space.type("get -e prod URL");
-    await space.fails("unset -e APP/base/ HOST", /APP\/prod\/: URL/);
+    await space.fails("unset -e APP/base/ HOST", /APP\/prod\/ would no longer resolve: URL/);
     await space.fails("promote prod dev --yes", /--use APP\/base\/HOST/);
     const { stderr } = await space.type("promote prod dev --yes --force");
 

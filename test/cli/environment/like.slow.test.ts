@@ -70,7 +70,7 @@ describe("setting up an application", () => {
 
   it("like another copies nothing if the project file is another application's", async () => {
     space.write("holdfast.yaml", "version: 3\napplication: other/\n");
-    assert.match((await space.here("setup APP --like api --yes")).output, /it exists/);
+    assert.match((await space.here("setup APP --like api --yes")).output, /yaml" exists/);
     assert.deepEqual(await environments(), []);
   });
 
@@ -124,9 +124,9 @@ describe("setting up an application", () => {
     assert.equal(exitCode, 1, output);
   });
 
-  it("warns of a share that would open a new environment", async () => {
+  it("stops at a share that would open a new environment", async () => {
     await node.holdfast(`access grant readers/web/ read ${space.app}/`);
-    assert.match((await space.here("setup APP")).output, /opens APP\/prod\/ to the readers of web/);
+    assert.match((await space.here("setup APP")).output, /open APP\/prod\/ to the readers of web/);
   });
 
   it("tells an administrator who may not read values the grant that an include needs", async () => {

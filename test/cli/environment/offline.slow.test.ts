@@ -156,7 +156,7 @@ describe("run, offline", () => {
   for (const ending of ["offboard user/dana-APP", "revoke user/dana-APP APP/"]) {
     it(`deletes the copy after access ${ending}`, async () => {
       const space = await developer();
-      await node.holdfast(space.named(`access ${ending}`));
+      await node.checked(space.named(`access ${ending}`));
       await space.fails(run, /denied|token/);
       assert.deepEqual(copiesOf(space), []);
       route = down;

@@ -80,7 +80,7 @@ describe("proposals on the command line", () => {
     await lee.ok(`proposal approve ${id}`);
     assert.deepEqual(await prod(), { ...start, KEY: "hunter2-new", PORT: "81", DEBUG: "true" });
     assert.match(await lee.ok("list -e prod"), /^DEBUG +true /m);
-    await lee.ok(`restore --prefix APP/prod/ --at ${at} --delete-new --yes`);
+    await lee.ok(`restore --prefix APP/prod/ --at ${at} --delete-new --yes --override-protection`);
     assert.deepEqual(await prod(), start);
   });
 
@@ -101,7 +101,7 @@ describe("proposals on the command line", () => {
     assert.doesNotMatch(imported, /unchanged|read back/);
     assert.deepEqual(await prod(), start);
     assert.match(await lee.ok(`proposal show ${ids.at(-1)}`), /\+ \{"include":\["APP\/dev\/"\]\}/);
-    for (const id of ids) await lee.ok(`proposal approve ${id}`);
+    for (const id of ids) await lee.ok(`proposal approve ${id} --override-protection`);
     const { PORT: _, ...kept } = start;
     assert.deepEqual(await prod(), { ...kept, IMPORTED: "i", EDITED: "e", PROMOTED: "p" });
   });
@@ -243,14 +243,14 @@ describe("proposals on the command line", () => {
       kmsKeyId: keyMetadata?.keyId,
     });
 
-    for (const line of ["set PORT=x DEBUG=true", "unset KEY", "set KEY=back"]) {
+    for (const line of ["set PORT=81 DEBUG=true", "unset KEY", "set KEY=back"]) {
       await kim.fails(`${line} -e prod`, /^Access denied\. [^.]*--propose/);
       const id = await proposed(kim, `${line} -e prod`);
       await kim.fails(`proposal approve ${id} -o json`, /own_proposal/);
-      await max.ok(`proposal approve ${id}`);
+      await max.ok(`proposal approve ${id} --override-protection`);
     }
 
-    assert.deepEqual(await prod(), { ...start, PORT: "x", DEBUG: "true", KEY: "back" });
+    assert.deepEqual(await prod(), { ...start, PORT: "81", DEBUG: "true", KEY: "back" });
   });
 
   it("proposes in the region that has the environment, and finds the proposal there", async () => {

@@ -60,10 +60,12 @@ describe("a command that writes", () => {
   ];
 
   for (const line of breaking) {
-    it(`warns a script, and writes: ${line}`, async () => {
-      const { exitCode, output } = await admin.here(line);
-      assert.equal(exitCode, 0, output);
-      assert.match(output, /Warning: .*no longer resolve.*APP\/prod\//);
+    it(`refuses a script, unless it is forced: ${line}`, async () => {
+      const { exitCode, output } = await admin.here(`${line} --yes --override-protection`);
+      assert.equal(exitCode, 1, output);
+      assert.match(output, /^Nothing was changed. APP\/prod\/ would no longer resolve[^]*--force/);
+      await assertUnchanged();
+      assert.match(await admin.typed(`${line} --force`), /Warning: APP\/prod\/ would no longer/);
       await assert.rejects(served());
     });
 
@@ -88,7 +90,7 @@ describe("a command that writes", () => {
   it("asks only once", async () => {
     const { exitCode, output } = await admin.here("secret delete APP/base/db", "yes\n");
     assert.equal(exitCode, 0, output);
-    assert.equal(output.match(/Type yes/g)?.length, 1);
+    assert.equal(output.match(/Go on anyway/g)?.length, 1);
   });
 
   it("does not ask about a write that breaks nothing", async () => {
@@ -98,9 +100,10 @@ describe("a command that writes", () => {
     assert.match(String(await served()), /pg:\/\/db2/);
   });
 
-  it("names a broken environment in the plan of an import", async () => {
-    const { output } = await admin.here(`${importing} --dry-run`);
-    assert.match(output, /note +APP\/prod\/: would no longer resolve/);
+  it("refuses an import of secrets that breaks an environment", async () => {
+    const { output } = await admin.here(`${importing} --yes`);
+    assert.match(output, /APP\/prod\/ would no longer resolve/);
+    await assertUnchanged();
   });
 
   it("refuses a break in an environment that the caller may not see", async () => {
@@ -118,28 +121,28 @@ describe("a command that writes", () => {
   });
 
   it("has the server reject a break that has arisen since the plan", async () => {
-    const writer = new Writer(node.client, new Command(), { mustResolve: [] });
+    const writer = new Writer(node.client, new Command());
     const change = { name: `${admin.app}/base/db`, action: "delete" } as const;
     await assert.rejects(writer.apply([change]), { code: "environments_broken" });
     await assertUnchanged();
   });
 
-  describe("with a break in a later batch, which its plan could not check", () => {
+  describe("with a break in a later batch", () => {
     beforeEach(() => {
       const others = Array.from({ length: 500 }, (_, at) => ({ name: `APP/x/${at}`, value: "v" }));
       admin.write("many.json", JSON.stringify([...others, { name: "APP/base/db", value: "{}" }]));
     });
 
-    it("warns a script", async () => {
+    it("refuses a script before the first batch", async () => {
       const { exitCode, output } = await admin.here("apply many.json --yes");
-      assert.equal(exitCode, 0, output);
-      assert.match(output, /not checked as a whole[^]*no longer resolve.*APP\/prod\//);
+      assert.equal(exitCode, 1, output);
+      assert.match(output, /APP\/prod\/ would no longer resolve/);
+      await assert.rejects(admin.stored("x/0"), { code: "secret_not_found" });
     });
 
     it("asks on a terminal, and respects a no", async () => {
-      const { exitCode, output } = await admin.here("apply many.json", "yes\nno\n");
+      const { exitCode, output } = await admin.here("apply many.json", "no\n");
       assert.notEqual(exitCode, 0, output);
-      assert.equal(output.match(/Type yes/g)?.length, 2);
       await assertUnchanged();
     });
   });
@@ -151,7 +154,7 @@ describe("a command that writes", () => {
       it(`fails in a script, even with --yes: ${line}`, async () => {
         const { exitCode, output } = await admin.here(`${line} --yes`);
         assert.equal(exitCode, 1, output);
-        assert.match(output, /protected.*--override-protection/);
+        assert.match(output, /protected[^]*--override-protection/);
         await assertUnchanged();
       });
 
@@ -195,7 +198,7 @@ describe("a command that writes", () => {
       await admin.typed("key create --alias alias/APP");
       await admin.typed("secret update APP/prod/PORT --kms-key alias/APP");
       const { output } = await admin.here("key alias delete alias/APP", "no\n");
-      assert.match(output, /would lose its key\.\n\S*To override the protection/);
+      assert.match(output, /would lose its key\.\n.*\n\S*To override the protection/);
     });
 
     it("does not say that nothing was changed if only a later change of tags is declined", async () => {
@@ -225,7 +228,7 @@ describe("a command that writes", () => {
     it("applies none of several batches if a later one would be rejected", async () => {
       const others = Array.from({ length: 500 }, (_, at) => ({ name: `APP/x/${at}`, value: "v" }));
       admin.write("many.json", JSON.stringify([...others, { name: "APP/base/db", value: "{}" }]));
-      assert.equal((await admin.here("apply many.json", "yes\n")).exitCode, 1);
+      assert.equal((await admin.here("apply many.json --yes")).exitCode, 1);
       await assert.rejects(admin.stored("x/0"), { code: "secret_not_found" });
     });
 
@@ -264,6 +267,13 @@ describe("a command that writes", () => {
       assert.ok(!(await isProtected()));
     });
 
+    it("is what doctor advises for production", async () => {
+      const advice = /APP\/prod\/ is not protected[^]*env update APP\/prod\/ --protect/;
+      assert.match((await admin.here("doctor")).output, advice);
+      await protect();
+      assert.doesNotMatch((await admin.here("doctor")).output, advice);
+    });
+
     it("is denied to a writer", async () => {
       const writer = await admin.as("writer", "write APP/");
       assert.match((await writer.here("env update APP/prod/ --protect")).output, /denied.*manage/);
@@ -280,42 +290,49 @@ describe("a command that writes", () => {
     });
   });
 
-  describe("setup", () => {
-    // With a file of overrides, the command would start Git.
+  describe("that defines an environment", () => {
+    // With a file of overrides, `setup` would start Git.
     beforeEach(() => {
-      admin.write("holdfast.yaml", "version: 3\napplication: APP\n");
+      admin.write("holdfast.yaml", "version: 3\napplication: APP/new\n");
+      admin.write("in.env", "PORT=1\n");
     });
+    const listProtected = async () => {
+      const { environments } = await node.client.listEnvironments({ prefix: `${admin.app}/` });
+      const folders = environments.filter((each) => each.isProtected).map(({ prefix }) => prefix);
+      return folders.join().replaceAll(admin.app, "APP");
+    };
 
-    it("protects nothing in a script", async () => {
-      assert.equal((await admin.here("setup APP")).exitCode, 0);
-      assert.ok(!(await isProtected()));
-    });
+    for (const [line, folder] of Object.entries({
+      "setup APP/new": "APP/new/prod/",
+      "env create APP/new/production/": "APP/new/production/",
+      "env create APP/new/prod/ --like APP/prod/ --yes": "APP/new/prod/",
+      "set -e APP/new/prod-eu/ PORT=1": "APP/new/prod-eu/",
+      "import in.env -e APP/new/prod/ --yes": "APP/new/prod/",
+    })) {
+      it(`protects production, and says so: ${line}`, async () => {
+        assert.match(await admin.typed(line), new RegExp(`${folder} gets protection`));
+        assert.equal(await listProtected(), folder);
+      });
+    }
 
-    it("protects production with --protect", async () => {
-      assert.equal((await admin.here("setup APP --protect")).exitCode, 0);
-      assert.ok(await isProtected());
-    });
+    for (const line of [
+      "setup APP/new --no-protect",
+      "setup APP/new --dry-run",
+      "env create APP/new/prod/ --no-protect",
+      "env create APP/new/products/",
+      "env create APP/new/previews/prod-fix/",
+      "env update APP/prod/ --offline 1d",
+    ]) {
+      it(`protects nothing: ${line}`, async () => {
+        await admin.typed(line);
+        assert.equal(await listProtected(), "");
+      });
+    }
 
-    it("fails if the caller may not protect production as --protect says", async () => {
+    it("protects production for a caller who may only write", async () => {
       const writer = await admin.as("writer", "write APP/");
-      const { exitCode, output } = await writer.here("setup APP --protect");
-      assert.equal(exitCode, 1);
-      assert.match(output, /already set up[^]*Could not protect APP\/prod\//);
-    });
-
-    it("protects production on a terminal by default", async () => {
-      await admin.here("setup APP", "\n");
-      assert.ok(await isProtected());
-    });
-
-    it("respects a no", async () => {
-      await admin.here("setup APP", "n\n");
-      assert.ok(!(await isProtected()));
-    });
-
-    it("does not ask a person who may not protect it", async () => {
-      const writer = await admin.as("writer", "write APP/");
-      assert.doesNotMatch((await writer.here("setup APP", "\n")).output, /[Pp]rotect/);
+      await writer.typed("set -e APP/new/prod/ PORT=1");
+      assert.equal(await listProtected(), "APP/new/prod/");
     });
   });
 
@@ -344,8 +361,20 @@ describe("a command that writes", () => {
       assert.equal(projectText(), admin.named(`${project}allow: [NODE_PATH]\n`));
     });
 
+    it("imports it into production once the definition and the project file allow it", async () => {
+      await protect();
+      assert.match((await admin.here("import in.env --yes")).output, /--allow NODE_PATH/);
+      await admin.typed("env update prod --allow NODE_PATH");
+      assert.match((await admin.here("import in.env --yes")).output, /project file lists it/);
+      admin.write("holdfast.yaml", `${project}allow: [NODE_PATH]\n`);
+      await admin.typed("import in.env --yes");
+    });
+
     it("only names that line in a script", async () => {
-      assert.match((await admin.here("import in.env --yes")).output, /allow: \[NODE_PATH\]/);
+      assert.match(
+        (await admin.here("import in.env --yes --force")).output,
+        /allow: \[NODE_PATH\]/,
+      );
       assert.equal(projectText(), admin.named(project));
     });
   });

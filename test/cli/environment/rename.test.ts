@@ -64,9 +64,10 @@ describe("a rename", () => {
     assert.equal(await space.stored("prod/"), '{"NEW":"p"}');
   });
 
-  it("says that --all misses the environments that the caller does not see", async () => {
+  it("stops if --all may miss environments that the caller does not see", async () => {
     const writer = await space.as("writer", "write APP/dev/");
-    assert.match(await writer.typed("rename OLD NEW --all --yes"), /may not see all of APP\//);
+    await writer.fails("rename OLD NEW --all --yes", /may not see all of APP\//);
+    await writer.typed("rename OLD NEW --all --yes --force");
   });
 
   it("keeps the note and tags, and takes none from a deleted secret of the new name", async () => {
@@ -77,19 +78,20 @@ describe("a rename", () => {
     await space.as("former", "read APP/dev/NEW");
     await node.client.deleteSecret({ secretId: idOf("dev/NEW") });
 
-    const output = await space.typed("rename OLD NEW --yes");
+    await assertRefused("--yes", /APP\/dev\/NEW already has a grant.*read to user\/former-APP/);
+    const output = await space.typed("rename OLD NEW --yes --force");
 
     assert.match(output, /restores the deleted secret/);
-    assert.match(output, /APP\/dev\/NEW already has grants.*read to user\/former-APP/);
     const renamed = await node.client.describeSecret({ secretId: idOf("dev/NEW") });
     assert.deepEqual(renamed.tags, tags);
     assert.ok(!renamed.description);
   });
 
-  it("names a preview that overrides the old name, which can then follow", async () => {
+  it("stops at a preview that overrides the old name, which can follow if it is forced", async () => {
     await addPreview({ "previews/1/OLD": "mine", "previews/1/URL": "fixed" });
 
-    assert.match(await space.typed("rename OLD NEW --yes"), /overridden in APP\/previews\/1\//);
+    await assertRefused("--yes", /In APP\/previews\/1\/, the override of OLD would stay behind/);
+    await space.typed("rename OLD NEW --yes --force");
     await space.typed("rename OLD NEW -e previews/1 --yes");
 
     assert.equal(await space.stored("previews/1/"), '{"NEW":"mine","URL":"fixed"}');
@@ -123,11 +125,11 @@ describe("a rename", () => {
     assert.equal(await space.stored("prod/"), '{"NEW":"p"}');
   });
 
-  it("stops at a reference in a protected environment, also with the override", async () => {
+  it("stops at a reference in a protected environment, also if it is forced", async () => {
     await addPreview({ "previews/1/COPY": url });
     await node.client.setEnvironmentProtection({ name: idOf("previews/1/"), isProtected: true });
 
-    for (const flags of ["--dry-run", "--yes --override-protection"]) {
+    for (const flags of ["--dry-run", "--yes --force"]) {
       await assertRefused(flags, /previews\/1\/.*COPY[^]*First add NEW with the same value/);
     }
   });
@@ -181,7 +183,7 @@ describe("a rename", () => {
 
   it("refuses a value that the caller may not read", async () => {
     const lister = await space.as("lister", "write APP/dev/", "list APP/prod/");
-    await assertRefused("--all --yes", /that you can read in APP\/prod\/.*use -e/, lister);
+    await assertRefused("--all --yes --force", /that you can read in APP\/prod\/.*use -e/, lister);
   });
 
   it("refuses a folder of which the caller sees only a part", async () => {

@@ -120,10 +120,10 @@ describe("the reports about an environment", () => {
 
   it("list a grant that a leaver gave only until it is revoked", async () => {
     await ok("access grant user/admin read APP/plain/", await admin.as("ann", "manage APP/"));
-    const report = async () => await ok(`access offboard ${ann} --dry-run`);
+    const report = async () => (await admin.here(`access offboard ${ann} --dry-run`)).output;
     assert.match(await report(), /Also review 1 thing that they created/);
 
-    await ok("access revoke user/admin APP/plain/");
+    await node.client.deleteGrant({ holder: "user/admin", prefix: `${admin.app}/plain/` });
 
     assert.doesNotMatch(await report(), /that they created/);
   });

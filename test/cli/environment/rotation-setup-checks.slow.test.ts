@@ -51,7 +51,7 @@ describe("the checks of a rotation set-up", () => {
     const leaver = await node.user(username);
     await node.says(0, `access grant user/${username} read ${home}`);
     await leaver.getSecretValue({ secretId: home });
-    return `access offboard user/${username} --strict`;
+    return `access offboard user/${username}`;
   }
 
   /** Runs a command as an administrator who may not read values. */
@@ -64,9 +64,9 @@ describe("the checks of a rotation set-up", () => {
   }
 
   async function reportAfterRotating(offboard: string): Promise<string> {
-    await node.says(1, `${offboard} --rotate`);
+    await node.says(4, `${offboard} --rotate`);
     await settled();
-    return node.says(1, offboard);
+    return node.says(4, offboard);
   }
 
   before(async function () {
@@ -231,14 +231,15 @@ describe("the checks of a rotation set-up", () => {
     const { secretString = "" } = await read("DB_URL");
     await store({ NEW_URL: secretString.replace("127.0.0.1", "127.0.0.2") });
     assert.match(await node.says(1, `${offboard} --rotate`), /was not rotated\. NEW_URL takes/);
-    assert.match(await node.says(0, `secret rotate ${secretId}`), /NEW_URL takes/);
+    assert.match(await node.says(1, `secret rotate ${secretId}`), /NEW_URL takes/);
+    await node.says(0, `secret rotate ${secretId} --force`);
     await settled();
-    assert.match(await node.says(1, offboard), /^3 open/m);
+    assert.match(await node.says(4, offboard), /^3 open/m);
     await node.client.deleteSecret({ secretId: `${home}NEW_URL` });
     assert.match(await node.says(0, offboard), /^0 open, 3 retired/m);
     await node.says(0, `env create worker/ --include ${home}`);
     await store({ DB_URL: secretString.replace("127.0.0.1", "127.0.0.2") }, "worker/");
-    assert.match(await node.says(1, offboard), /DB_URL in worker\/ takes its password/);
+    assert.match(await node.says(4, offboard), /DB_URL in worker\/ takes its password/);
   });
 
   it("rotates a leaver's login that an including environment takes elsewhere, and says so", async () => {
@@ -250,7 +251,7 @@ describe("the checks of a rotation set-up", () => {
     await store({ DB_URL: secretString.replace("127.0.0.1", "127.0.0.2") }, "jobs/");
 
     assert.match(
-      await node.says(1, `${offboard} --rotate`),
+      await node.says(4, `${offboard} --rotate`),
       /despite an objection\. DB_URL in jobs/,
     );
     await settled();

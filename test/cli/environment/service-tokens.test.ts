@@ -63,12 +63,6 @@ describe("holdfast token", () => {
     assert.doesNotMatch((await lead.here("token create b -e dev")).output, /matches no secret/);
   });
 
-  it("is named when its environment is deleted", async () => {
-    await lead.typed("token create ci -e dev");
-    const { output } = await lead.here("env delete dev --yes");
-    assert.match(output, /ci is not deleted.*token revoke ci -e APP\/dev\//);
-  });
-
   it("sends a manager to an owner", async () => {
     const manager = await admin.as("max", "manage APP/");
     assert.match((await manager.here("token create a -e APP/prod/")).output, /Ask an owner of/);
@@ -218,13 +212,11 @@ describe("holdfast token", () => {
     );
   });
 
-  it("leads from a revocation to a renewal, which replaces a leaked token without downtime", async () => {
+  it("is replaced without downtime by a renewal with an overlap", async () => {
     const leaked = asToken(await lead.typed("token create deploy -e prod"));
     await leaked.typed("secret get APP/prod/PORT");
-    const { output } = await lead.here("token revoke deploy -e prod", "n\n");
-    const [renewal] = /token renew deploy .*15m/.exec(output) ?? assert.fail(output);
 
-    const replacement = asToken(await lead.typed(renewal));
+    const replacement = asToken(await lead.typed("token renew deploy -e prod --overlap 15m"));
 
     for (const each of [leaked, replacement]) await each.typed("secret get APP/prod/PORT");
   });
@@ -250,7 +242,7 @@ describe("holdfast token", () => {
 
   it("gets the variables that the project allows under the full name too", async () => {
     lead.write("holdfast.yaml", "version: 3\napplication: APP\nallow: [NODE_OPTIONS]\n");
-    await admin.store({ "prod/NODE_OPTIONS": "--no-warnings" });
+    await admin.typed("set -e APP/prod/ NODE_OPTIONS=--no-warnings --override-protection");
     assert.equal((await lead.variables("-e APP/prod/"))["NODE_OPTIONS"], "--no-warnings");
     lead.write("holdfast.yaml", "version: 3\napplication: other\nallow: [NODE_OPTIONS]\n");
     await lead.fails("run -e APP/prod/ -- true", /would set NODE_OPTIONS/);

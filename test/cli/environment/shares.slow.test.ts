@@ -114,44 +114,28 @@ describe("sharing the sources of an environment", () => {
       (await space.type("access grant user/guest-APP read APP/previews/1/")).stderr,
       /grant readers\/APP\/previews\/1\/ read APP\/shared\//,
     );
-    await respond(
-      "access grant user/guest-APP read APP/prod/ --with-sources",
-      /Grant it too/,
-      "",
-      /may read/,
-    );
+    await space.ok("access grant user/guest-APP read APP/prod/ --with-sources");
     assert.doesNotMatch(await space.ok("access grants user/guest-APP"), /keys/);
   });
 
-  it("offers a share on a terminal, and offers to end it with its source", async () => {
+  it("offers a share on a terminal, which ends with its source", async () => {
     await respond(include, /Share now/, "y", /Updated/);
     await respond("set -e APP/prod/ KEY={{holdfast:APP/keys/KEY}}", /Share now/, "y", /Changed/);
-    await respond(
-      "env update APP/prod/ --remove-include APP/shared/",
-      /End that share/,
-      "y",
-      /Updated/,
+    await space.ok(
+      "env update APP/prod/ --remove-include APP/shared/ --yes --force --override-protection",
     );
     assert.deepEqual(await shares(), ["readers/APP/prod/ read APP/keys/KEY"]);
-    const ending = /access revoke readers\/APP\/prod\/ APP\/keys\/KEY/;
-    assert.match((await space.type("env delete APP/prod/ --yes")).stderr, ending);
-    assert.match(await space.ok("env create APP/prod/"), ending);
-    await space.ok(`access grant ${share}`);
-    assert.match(
-      await space.ok("env create APP/shared/eu/"),
-      /The readers of APP\/prod\/ can also read APP\/shared\/eu\//,
-    );
+    await space.ok("env delete APP/prod/ --yes --force --override-protection");
+    assert.deepEqual(await shares(), []);
   });
 
-  it("refuses a share that would open an inner environment, and names a preview's share that is left", async () => {
+  it("refuses a share that would open an inner environment, and keeps a share for the next preview", async () => {
     await space.ok("env create APP/shared/eu/");
     await space.fails(`access grant ${share}`, /contain no environment/);
     await space.ok("env create APP/previews/1/ --include APP/prod/ --share");
     assert.deepEqual(await shares(), ["readers/APP/previews/ read APP/prod/"]);
-    assert.match(
-      (await space.type("env delete APP/previews/1/ --yes")).stderr,
-      /revoke readers\/APP\/previews\/ APP\/prod\//,
-    );
+    await space.ok("env delete APP/previews/1/ --yes");
+    assert.deepEqual(await shares(), ["readers/APP/previews/ read APP/prod/"]);
   });
 
   it("keeps a higher temporary grant on a source under --with-sources", async () => {
@@ -178,12 +162,6 @@ describe("sharing the sources of an environment", () => {
       /cannot tell you whether it exists/,
     );
     await lead.ok(`${include} --share`);
-    await respond(
-      "access revoke readers/APP/prod/ APP/shared/",
-      /End the share/,
-      "",
-      /stays shared/,
-    );
     assert.deepEqual(await shares(), [share]);
   });
 

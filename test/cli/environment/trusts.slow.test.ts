@@ -1,7 +1,5 @@
 // An administrator opens a provider, a lead trusts a job, and the job reads through a real node.
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { HoldfastClient, optionsFromEnvironment } from "../../../src/client/client.ts";
 import { describePlatform, signToken } from "../../features/grants/platform.ts";
@@ -110,13 +108,6 @@ describe("holdfast token create --provider", () => {
       await assert.rejects(readPort(), { code: "unrecognized_client" });
     });
 
-    it("warns an administrator whose new issuer stops the trusts", async () => {
-      const { issuer, keys } = describePlatform(`${platform}2`);
-      writeFileSync(join(admin.root, "keys.json"), keys);
-      const line = `access provider put APP --issuer ${issuer} --audience a --keys keys.json`;
-      assert.match(await admin.typed(line), /trust its workloads have stopped/);
-    });
-
     it("rejects renew, --aws, and a provider without a subject", async () => {
       await lead.typed(trust);
       for (const [line, message] of [
@@ -128,15 +119,6 @@ describe("holdfast token create --provider", () => {
         assert.match(output, message);
         assert.notEqual(exitCode, 0);
       }
-    });
-
-    it("asks before it trusts pull requests, and warns a script", async () => {
-      const line = `${trust}:pull_request`;
-      assert.notEqual((await lead.here(line, "n\n")).exitCode, 0);
-      assert.match(await lead.typed("token list"), /You own no service token/);
-      await lead.typed(line, "y\n");
-      await lead.typed("token revoke deploy -e prod");
-      assert.match(await lead.typed(line), /Every pull request of that repository/);
     });
 
     it("shows the subject and the revocation when its creator is offboarded", async () => {

@@ -101,23 +101,6 @@ describe("a variable", () => {
     assert.equal(exitCode, 2);
   });
 
-  it("is not replaced by a generated value unless a person agrees", async () => {
-    const { output } = await space.here("set KEY --generate", "no\n");
-    assert.match(output, /replaces the present value of KEY.*--existing skip/);
-    assert.equal(await space.stored("dev/KEY"), "first-value");
-  });
-
-  it("is replaced by a script's generated value, with a warning", async () => {
-    assert.match(await space.typed("set KEY --generate"), /replaces the present value of KEY/);
-    assert.notEqual(await space.stored("dev/KEY"), "first-value");
-  });
-
-  it("stays with --existing skip, while a new one is generated", async () => {
-    await space.typed("set KEY NEW --generate --existing skip");
-    assert.equal(await space.stored("dev/KEY"), "first-value");
-    assert.match((await space.stored("dev/NEW")) ?? "", /^[\da-f]{64}$/);
-  });
-
   it("is not stored from an argument that Node.js could not decode", async () => {
     assert.match((await space.here("set KEY=gr\uFFFDn")).output, /not UTF-8/);
     assert.equal(await space.stored("dev/KEY"), "first-value");

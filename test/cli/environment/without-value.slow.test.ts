@@ -27,11 +27,11 @@ describe("the command line, for a variable without a value,", () => {
     const space = Workspace.project(node);
     await space.ok("set SENTRY_DSN= API_KEY=Zx81mQ4tLw97RbKc20Vd");
     await (await space.as("lee", "read APP/dev/")).ok("run true");
-    assert.match(await space.ok("access offboard user/lee-APP --dry-run"), /API_KEY/);
+    await space.fails("access offboard user/lee-APP --dry-run", /API_KEY/);
 
     await space.ok("set API_KEY=Mq7Zr2Kx9Lp4Tt05Hs3e");
 
-    const report = await space.ok("access offboard user/lee-APP --accept APP/dev/API_KEY --strict");
+    const report = await space.ok("access offboard user/lee-APP --accept APP/dev/API_KEY");
     assert.match(report, /^0 open, 0 retired by Holdfast, 1 accepted/m);
   });
 });

@@ -77,7 +77,7 @@ export class TwoRegions implements AsyncDisposable {
     const token = (await first.holdfast("region invite")).trim();
     await second.holdfast(`region join ${token}`);
     await first.holdfast("region identities share eu-west-1");
-    await second.holdfast("region identities follow us-east-1");
+    await second.holdfast("region identities follow us-east-1 --yes");
     for (const line of setUp) await regions.must(line);
     return regions;
   }

@@ -20,13 +20,13 @@ export interface Use {
 /** A string says why a command that takes no name of the region is not run here. */
 type Row = Use | string;
 
-const use = (lines: string | string[], more: Omit<Use, "lines"> = {}): Use => ({
-  lines: [lines].flat(),
-  ...more,
-});
+function use(lines: string | string[], more: Omit<Use, "lines"> = {}): Use {
+  return { lines: [lines].flat(), ...more };
+}
 
 const secret = (name: string): string => `secret create ${name} --value-file FILES/value`;
 const future = "it also applies to secrets that do not exist yet";
+const inJob = "it works only in a job, where github-env.test.ts tries it";
 const emptyList = "it filters a list, and an empty list is the answer";
 const credential = { repeats: "each call issues a credential that is shown once" };
 const ownProcess = "it starts a process of its own; the tests of that process cover it";
@@ -85,11 +85,10 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "proposal approve": use("0000000000000000", unknownId),
   "proposal reject": use("0000000000000000", unknownId),
   "proposal withdraw": use("0000000000000000", unknownId),
-  export: use([
-    "- -e shop/dev/",
-    "- --from shop/json --format json",
-    "- --prefix shop/dev/ --format json",
-  ]),
+  export: use(
+    ["- -e shop/dev/", "- --from shop/json --format json", "- --prefix shop/dev/ --format json"],
+    { unmatched: { "--only": inJob, "--except": inJob } },
+  ),
   "env create": use(
     [
       "shop/preview/ --include shop/dev/ --use shop/json --allow NODE_OPTIONS",
@@ -133,7 +132,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "secret watch": use([], { unmatched: { "--prefix": future } }),
   "secret versions": use("shop/plain"),
   "secret move-label": use("shop/plain OLD --to 00000000-0000-0000-0000-000000000000", unknownId),
-  "secret delete": use(["shop/old", "shop/older --force"], {
+  "secret delete": use(["shop/old", "shop/older --permanently"], {
     before: [secret("shop/old"), secret("shop/older")],
   }),
   "secret restore": use("shop/old"),
@@ -145,7 +144,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "secret policy show": use("shop/plain"),
   "secret policy put": use("shop/plain --file FILES/resource.json"),
   "secret policy delete": use("shop/plain"),
-  "secret rotate": use("shop/rotated --function rotate-db --every 30 --later", {
+  "secret rotate": use("shop/rotated --function rotate-db --every 30 --later --force", {
     before: [secret("shop/rotated")],
     repeats: "as on AWS, each call starts a test of the rotation",
   }),
@@ -164,7 +163,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
     {
       ...noDatabase,
       before: [
-        `set DATABASE_URL=postgres://app:a-password@127.0.0.1:${await freePort()}/shop -e shop/db/`,
+        `set DATABASE_URL=postgres://app:a-password@127.0.0.1:${await freePort()}/shop -e shop/db/ --force`,
       ],
     },
   ),
@@ -338,7 +337,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "sync list": use("-e shop/synced/", { unmatched: { "--environment": emptyList } }),
   "sync show": use("web -e shop/synced/"),
   "sync run": use("web -e shop/synced/"),
-  "sync update": use("web -e shop/synced/ --except LEVEL --yes", { unmatched: selection }),
+  "sync update": use("web -e shop/synced/ --except LEVEL --yes --force", { unmatched: selection }),
   "sync pause": use("web -e shop/synced/"),
   "sync resume": use("web -e shop/synced/ --yes", {
     repeats: "each call records when the sync was last resumed",
@@ -373,6 +372,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "cluster inspect": onMachine,
   "cluster force-new-cluster": onMachine,
   "cluster reinstate": onMachine,
+  "cluster move-keys": onMachine,
   "cluster resume": use("--yes"),
   "cluster exposed": use("", { cannotSucceed: "the keys were never replaced" }),
   "cluster credentials": onMachine,
@@ -408,11 +408,11 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
     { unmatched: { "--to": "it is looked for among the endpoints, and the error lists those" } },
   ),
   "region failback": use(["--secret shop/shared --yes", "--prefix shop/dev/ --dry-run"]),
-  "region unprotect": use("--to eu-west-1 --prefix shop/dev/ --yes"),
+  "region unprotect": use("--to eu-west-1 --prefix shop/dev/ --yes --force"),
   "region forget": use("eu-west-1 --dry-run"),
   "region identities show": use(""),
   "region identities share": use("eu-west-1"),
-  "region identities follow": use("eu-west-1", { cannotSucceed: "this region manages them" }),
+  "region identities follow": use("eu-west-1 --yes", { cannotSucceed: "this region manages them" }),
   "region orphans list": use("--prefix shop/", { unmatched: { "--prefix": emptyList } }),
   "region orphans show": use("none", unknownId),
   "region orphans adopt": use("none", unknownId),

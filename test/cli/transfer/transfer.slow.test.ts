@@ -270,7 +270,7 @@ describe("import and export", () => {
     it("refuse an AWS that is this cluster", async () => {
       await ends.region.client.createSecret({ name: "self", secretString: "hunter" });
 
-      for (const line of ["export aws: --prefix self --yes", "import aws:self --dry-run"]) {
+      for (const line of ["export aws: --prefix self* --yes", "import aws:self --dry-run"]) {
         assert.match(await holdfast(line, 1, ends.region.asAws), /this same Holdfast cluster/);
       }
     });
@@ -340,7 +340,8 @@ describe("import and export", () => {
 
       const found = await destination.compare(secret);
       const { id: version, value, createdAt: writtenAt } = versions[44] ?? {};
-      const present = { state: "present", version, value, writtenAt, mark: undefined };
+      const unmarked = { mark: undefined, isRotated: undefined };
+      const present = { state: "present", version, value, writtenAt, ...unmarked };
       assert.deepEqual(found, { ...present, differences: ["versions"], isPartial: true });
       await destination.write([{ secret, found }], () => undefined);
       assert.deepEqual(await destination.compare(secret), {

@@ -249,6 +249,6 @@ describe("three nodes of release 0.2.0, of which one is behind", () => {
 
     await leader.propose(createNamed("new"), soon());
 
-    assert.equal(featureLevel(leader.view), ownFeatureLevel);
+    assert.equal(featureLevel(leader.view), 19);
   });
 });

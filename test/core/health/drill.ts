@@ -97,12 +97,16 @@ function follower(site: Site, printed: string): Follow {
     const named = [...printed.slice(0, found.index).matchAll(/\bin (\w+-\w+-\d)[,:]/gi)].at(-1);
     const words = found[1]
       .split(" ")
-      .map((word) => word.replace(/\b[A-Z]{2,}$/, (name) => values[name] ?? name));
+      .map((word) =>
+        word.replaceAll("'", "").replace(/\b[A-Z]{2,}(?=\*?$)/, (name) => values[name] ?? name),
+      );
     const { exitCode, stdout, stderr } = await site.holdfast(named?.[1] ?? from, [
       ...words,
       ...more,
     ]);
-    assert.equal(exitCode, 0, stdout + stderr);
+    // These two remedies are checks too, which exit with 1 for what they have found.
+    const hasFindings = /^(?:cluster exposed|region compare)/.test(start) && stdout !== "";
+    if (!hasFindings) assert.equal(exitCode, 0, stdout + stderr);
   };
 }
 

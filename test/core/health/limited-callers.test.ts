@@ -76,6 +76,12 @@ describe("health findings", () => {
   it("are only counted in readiness for a caller who may not list what they name", async () => {
     const actions = [allow("holdfast:CheckReadiness"), allow("secretsmanager:ListSecrets")];
     const monitor = await site.regions.user("monitor", ...actions);
+    site.europe.announceLevel(19);
+    await site.america.call("CreateWebhook", {
+      name: "private-hook-2",
+      url: "https://127.0.0.1:9/",
+    });
+    await site.regions.settle();
 
     assert.match(await readinessFor(), /private-user.*private-hook/);
     assert.match(await readinessFor(monitor), /regional_policy.*webhook_missing/);

@@ -26,7 +26,6 @@ import { temporaryFolder } from "../../support/temporary-folder.ts";
 import { commandRows, type ByCommand } from "./command-evidence.ts";
 import { NodeSite } from "./node-drills.ts";
 import { SimulatedSite } from "./simulated-site.ts";
-import { signingKey } from "./standby-drills.ts";
 import { once } from "node:events";
 import { hostAndPort } from "../../../src/base/host-and-port.ts";
 
@@ -86,6 +85,8 @@ const regionRows: Readonly<Record<CheckOf<"status" | "leader">, readonly RegionL
   hold: [noLeader],
   restart: [noReport],
   unsealing: [noReport],
+  "key-storage": [noReport],
+  jobs: [noReport],
   audit: [noReport],
   "audit-shipping": [noReport],
   expiry: [noReport, noIndex],
@@ -142,7 +143,6 @@ const readinessRows: Readonly<Record<CheckOf<"readiness">, RegionLoss>> = {
   primary_inactive: sealed,
   host_name_missing: noLink,
   webhook_missing: noLink,
-  webhook_key_differs: noLink,
   console_url_differs: noLink,
   backups_missing: noLink,
   sso_missing: noLink,
@@ -204,8 +204,8 @@ describe("a health check without its evidence", () => {
 
   async function openRegions(): Promise<SimulatedSite> {
     const site = await SimulatedSite.open();
-    const webhook = { name: "hook", url: "https://127.0.0.1:9/", signingKey };
-    for (const region of [site.america, site.europe]) await region.call("CreateWebhook", webhook);
+    const webhook = { name: "hook", url: "https://127.0.0.1:9/" };
+    await site.america.call("CreateWebhook", webhook);
     await site.regions.settle();
     await site.america.links.runRound(to);
     await site.america.call("CheckReadiness", { to });

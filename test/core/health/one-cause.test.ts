@@ -44,8 +44,10 @@ describe("in a pair of regions", () => {
     site.america.machine.report = { hasBackups: true };
     site.europe.machine.backup = {};
 
-    assert.deepEqual(checksOf(await problemsOf(site.america)), ["standby"]);
-    assert.deepEqual(checksOf(await problemsOf(site.europe)), ["backups"]);
+    assert.deepEqual(checksOf(await problemsOf(site.america)), ["failover"]);
+    const inStandby = await problemsOf(site.europe);
+    assert.deepEqual(checksOf(withoutRepeats(inStandby)), ["backups"]);
+    assert.match(inStandby.find(({ check }) => check === "failover")?.message ?? "", /not ready/);
   });
 
   it("the active region still learns of a standby's own problem", async () => {

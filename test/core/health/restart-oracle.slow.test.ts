@@ -114,6 +114,16 @@ describe("what doctor says of the backups", () => {
       await until("there is a backup", saysOk);
       for (const name of readdirSync(folder.path)) damage(join(folder.path, name));
       clock.advance(30_000);
+      // An empty folder looks like a share that is not mounted, until the operator says otherwise.
+      if (state === "is gone") {
+        let id: string | undefined;
+        await until("doctor names the follow-up", async () => {
+          const { stdout } = await runHoldfast(["doctor"], { environment });
+          id = /--dismiss (backup-folder:[\w-]+)/.exec(stdout)?.[1];
+          return id !== undefined;
+        });
+        await node.holdfast(`doctor --dismiss ${String(id)}`);
+      }
 
       await until("doctor says ok", saysOk);
 

@@ -1,6 +1,6 @@
 // The drills of processes, key files and configuration. Each starts where the last one ended.
 import assert from "node:assert/strict";
-import { copyFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConfigurationFile } from "../../../src/node/config/config.ts";
 import { from } from "../../features/replication/protected-fleet.ts";
@@ -48,6 +48,7 @@ export function copyKey(side: Side): Step {
   };
 }
 
+const inProduction = { HOLDFAST_DEV: "0" };
 const staysSealed = /would stay sealed.* Copy the current unseal key to \S+\/unseal\.key/;
 const sso = { console: { sso: [{ provider: "okta" }] } };
 const consoleUrl = "https://secrets.test";
@@ -203,9 +204,23 @@ export const runningDrills: readonly Drill<RunningSite>[] = [
   {
     check: "status/backups",
     when: "a missing schedule",
-    cause: configure("america", { backup: undefined }),
-    prints: /^warning: No backups are scheduled\. Start every node with --backup-to/,
+    cause: ({ america }) => america.restart([], { backup: undefined }, inProduction),
+    prints: /^error: No backups are scheduled\. Restart every node with --backup-to/,
     remedy: backUp("america"),
+  },
+  {
+    check: "leader/key-storage",
+    when: "a key in the data directory",
+    cause: ({ america }) => america.restart([], undefined, inProduction),
+    prints: /^error: .*because it has \S+unseal\.key and \S+admin\.env/,
+    remedy: async (site, follow) => {
+      const keys = join(site.folder, "keys");
+      await follow("cluster move-keys", {}, "--to", keys);
+      assert.ok(!existsSync(ownKey(site.america)));
+      // The site and the later drills look for these files in the data directory.
+      cpSync(keys, site.america.dataDir, { recursive: true });
+      await site.america.restart(["--key-file", ownKey(site.america)]);
+    },
   },
   {
     check: "readiness/sso_missing",

@@ -33,6 +33,7 @@ export class RunningNode {
   async restart(
     flags: readonly string[] = [],
     settings?: Partial<ConfigurationFile>,
+    env?: Readonly<Record<string, string>>,
   ): Promise<void> {
     await this.stop();
     if (settings !== undefined) {
@@ -40,7 +41,7 @@ export class RunningNode {
       const former = JSON.parse(readFileSync(file, "utf8")) as ConfigurationFile;
       writeFileSync(file, JSON.stringify({ ...former, ...settings }));
     }
-    this.#node = await startNode(holdfastProgram, this.dataDir, [...this.#args, ...flags]);
+    this.#node = await startNode(holdfastProgram, this.dataDir, [...this.#args, ...flags], env);
   }
 
   async stop(): Promise<void> {

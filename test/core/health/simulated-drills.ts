@@ -7,7 +7,7 @@ import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
 import { allow, from, to } from "../../features/replication/protected-fleet.ts";
 import { addressDrill } from "./address-drill.ts";
 import type { Drill } from "./drill.ts";
-import { createWithKey, signingKey, standbyDrills } from "./standby-drills.ts";
+import { standbyDrills } from "./standby-drills.ts";
 import type { SimulatedSite } from "./simulated-site.ts";
 import { shippingDrills } from "./shipping-drills.ts";
 import { expiryDrill } from "./expiry-drill.ts";
@@ -27,6 +27,17 @@ function members(second: ClusterMember, third: ClusterMember = {}): Step {
       { nodeId: "third", ...third },
     ];
   };
+}
+
+async function createUnsharedWebhook({ america, europe, regions }: SimulatedSite): Promise<void> {
+  europe.announceLevel(19);
+  await america.call("CreateWebhook", { name: "ops", url });
+  await regions.settle();
+}
+
+async function upgradeStandby({ europe, regions }: SimulatedSite): Promise<void> {
+  europe.announceLevel(20);
+  await regions.settle();
 }
 
 const repairMembers = members({});
@@ -94,7 +105,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     check: "status/backups",
     when: "a failed backup",
     cause: backup({ failing: true, lastFailure: "The bucket is gone" }),
-    prints: /^error: .* The bucket is gone\. Check that every node can write to \/backups/,
+    prints: /^error: .* The bucket is gone\. Check that \/backups is mounted/,
     remedy: backup({ failing: false }),
   },
   {
@@ -212,7 +223,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
       await regions.relink();
     },
     prints: /^error: Replication to eu-west-1 fails. eu-west-1 was rebuilt empty/,
-    remedy: (site) => site.holdfast(to, ["region", "identities", "follow", from]),
+    remedy: (site) => site.holdfast(to, ["region", "identities", "follow", from, "--yes"]),
   },
   {
     check: "leader/exposure",
@@ -259,9 +270,9 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
   {
     check: "leader/standby",
     when: "a warning of readiness",
-    cause: ({ america }) => america.call("CreateWebhook", { name: "ops", url, signingKey }),
-    prints: /^warning: Webhooks that eu-west-1 lacks: 1/,
-    remedy: (_site, follow) => createWithKey(follow, url),
+    cause: createUnsharedWebhook,
+    prints: /^warning: Webhooks that eu-west-1 lacks, .*: 1/,
+    remedy: upgradeStandby,
   },
   ...standbyDrills,
   {
@@ -377,8 +388,8 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
   {
     check: "readiness/webhook_missing",
     when: "a webhook that only this region has",
-    cause: ({ america }) => america.call("CreateWebhook", { name: "ops", url, signingKey }),
+    cause: createUnsharedWebhook,
     prints: /^ {2}ops$/m,
-    remedy: (_site, follow) => createWithKey(follow, url),
+    remedy: upgradeStandby,
   },
 ];

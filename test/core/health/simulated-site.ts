@@ -81,7 +81,7 @@ export class SimulatedSite implements Site {
       later,
       onEvent: () => undefined,
       onInternalError: assert.ifError,
-      onFatal: assert.ifError,
+      onJobError: assert.ifError,
     });
     upkeep.poll();
     await eventually(async () => {

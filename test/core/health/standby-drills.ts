@@ -1,23 +1,10 @@
 // The drills of readiness that concern the standby itself, not its replicas.
-import { writeFile } from "node:fs/promises";
-import { join } from "node:path";
-import { temporaryFolder } from "../../support/temporary-folder.ts";
 import { versionToken } from "../../features/replication/fleet-in-process.ts";
 import { from, to } from "../../features/replication/protected-fleet.ts";
-import type { Drill, Follow } from "./drill.ts";
+import type { Drill } from "./drill.ts";
 import type { SimulatedSite } from "./simulated-site.ts";
 
 const third = "ap-south-1";
-
-const receiver = "https://localhost:1/";
-export const signingKey = `whsec_${Buffer.alloc(32, 7).toString("base64")}`;
-
-export async function createWithKey(follow: Follow, url: string): Promise<void> {
-  await using folder = await temporaryFolder();
-  const file = join(folder.path, "key");
-  await writeFile(file, `${signingKey}\n`);
-  await follow("webhook create", { NAME: "ops", URL: url, FILE: file });
-}
 
 function consoleDrill(
   check: Drill<SimulatedSite>["check"],
@@ -42,22 +29,6 @@ function consoleDrill(
 export const standbyDrills: readonly Drill<SimulatedSite>[] = [
   consoleDrill("readiness/sso_redirect_differs", ["okta"]),
   consoleDrill("readiness/console_url_differs", []),
-  {
-    check: "readiness/webhook_key_differs",
-    when: "a webhook with another key in each region",
-    cause: async ({ america, europe }) => {
-      await america.call("CreateWebhook", { name: "ops", url: receiver, signingKey });
-      await europe.call("CreateWebhook", { name: "ops", url: receiver });
-      for (const region of [america, europe]) {
-        await region.call("CreateWebhook", { name: "chat", url: receiver, format: "slack" });
-      }
-    },
-    prints: /: 1\n {2}ops$/m,
-    remedy: async (_site, follow) => {
-      await follow("webhook delete", { NAME: "ops" });
-      await createWithKey(follow, receiver);
-    },
-  },
   {
     check: "readiness/primary_inactive",
     when: "a secret that had not arrived at a failover",

@@ -79,7 +79,7 @@ describe("a standby that is asked for its own readiness", () => {
       service: site.europe.service,
       wire,
       later,
-      onFatal: assert.ifError,
+      onJobError: assert.ifError,
       strandedIn: () => [],
     };
     const lengths = [undefined, "no route"].map((trouble) => {
@@ -96,7 +96,22 @@ describe("a standby that is asked for its own readiness", () => {
 });
 
 describe("the readiness of a standby", () => {
-  for (const kind of ["sso_redirect_differs", "webhook_key_differs", "primary_inactive"]) {
+  for (const level of [19, 20]) {
+    it(`needs backups at level ${level}, if its primary has them`, async () => {
+      const { america, europe } = site;
+      const isReady = async () => (await america.call("CheckReadiness", { to })).ready;
+      europe.announceLevel(level);
+      assert.equal(await isReady(), true);
+
+      america.machine.report = { hasBackups: true };
+      assert.equal(await isReady(), false);
+
+      europe.machine.report = { hasBackups: true };
+      assert.equal(await isReady(), true);
+    });
+  }
+
+  for (const kind of ["sso_redirect_differs", "primary_inactive"]) {
     it(`reports ${kind}`, async function () {
       const drill =
         standbyDrills.find(({ check }) => check === `readiness/${kind}`) ?? assert.fail();

@@ -153,7 +153,7 @@ export const wholeNodeDrills: readonly Drill<WholeNodeSite>[] = [
       block("backups")(site);
       site.clock.advance(30_000);
     },
-    prints: /^error: The last backup failed: Cannot store .* Check that every node can write/,
+    prints: /^error: The last backup failed: Cannot store .* that every node can write to it/,
     remedy: unblock("backups"),
   },
   {
@@ -168,6 +168,17 @@ export const wholeNodeDrills: readonly Drill<WholeNodeSite>[] = [
     remedy: ({ clock }) => {
       clock.advance(86_400_000);
     },
+  },
+  {
+    check: "leader/jobs",
+    when: "an audit directory whose old files cannot be listed",
+    prepare: (site) => site.restart({ audit: { directory: "audit" } }),
+    cause: (site) => {
+      block("audit")(site);
+      site.clock.advance(5_000);
+    },
+    prints: /^error: n1: The background job "audit-retention" fails\. The node's log shows where/,
+    remedy: unblock("audit"),
   },
   {
     check: "leader/audit-shipping",

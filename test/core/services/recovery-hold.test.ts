@@ -33,7 +33,7 @@ function leading({ parts }: ServiceNode, timers: SetTimers) {
     services: parts,
     caller: (options: { readonly deadlineMs: number }) => nodeCaller(parts, nodeId("n1"), options),
     later: timers.later,
-    onFatal: (error: unknown) => assert.fail(String(error)),
+    onJobError: (error: unknown) => assert.fail(String(error)),
   };
 }
 
@@ -130,7 +130,7 @@ describe("a cluster on hold", () => {
         },
       },
       later: timers.later,
-      onFatal: (error) => assert.fail(String(error)),
+      onJobError: (error) => assert.fail(String(error)),
     });
     const incoming = { call: "offer", certificate: {} as never, readBody: () => assert.fail() };
     putOnHold(america);

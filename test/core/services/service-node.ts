@@ -117,7 +117,7 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
     services: parts,
     caller: (options) => nodeCaller(parts, nodeId("n1"), options),
     later: () => () => undefined,
-    onFatal: assert.ifError,
+    onJobError: assert.ifError,
     engineFor: leaseEngine,
     send: (caller, request) => dispatcher.call("IssueLease", caller, request),
     ...choices.leases,
@@ -136,7 +136,7 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
       wire: { ask: () => assert.fail("No region is linked") },
       caller: () => callerOf(clock),
       later: () => () => undefined,
-      onFatal: assert.ifError,
+      onJobError: assert.ifError,
     }).handlers,
     ...startEncryption({
       services: parts,
@@ -144,7 +144,7 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
       backup: () => undefined,
       send: () => assert.fail("No key has material here"),
       later: () => () => undefined,
-      onFatal: assert.ifError,
+      onJobError: assert.ifError,
     }).handlers,
     ...syncHandlers(
       new SyncScheduler({
@@ -152,7 +152,7 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
         caller: () => callerOf(clock),
         send: () => assert.fail("No destination is reachable here"),
         later: () => () => undefined,
-        onFatal: assert.ifError,
+        onJobError: assert.ifError,
       }),
     ),
     ...consoleHandlers(new ConsoleCredentials(parts, consoleSettings)),

@@ -63,7 +63,7 @@ function start(destination: Destination) {
     clock,
     log,
     later: timers.later,
-    onFatal: assert.ifError,
+    onJobError: assert.ifError,
   };
   const shipper = new Shipper(deps, destination);
   const round = async () => {

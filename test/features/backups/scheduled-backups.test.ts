@@ -13,10 +13,8 @@ import { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { clusterId } from "../../../src/base/ids.ts";
-import { ScheduledBackups } from "../../../src/features/backups/scheduled-backups.ts";
 import { backupName, type BackupStore } from "../../../src/features/backups/backup-store.ts";
 import { directoryStore } from "../../../src/features/backups/open-store.ts";
-import { BackupService } from "../../../src/features/backups/create-backup.ts";
 import { holdPlace, holdRecord } from "../../../src/core/storage/new-cluster.ts";
 import { serviceNode, type ServiceNode } from "../../core/services/service-node.ts";
 import {
@@ -25,22 +23,20 @@ import {
   fewRows,
   sourceOf,
 } from "../../core/storage/backups/backup-bytes.ts";
-import { SetTimers } from "../../support/set-timers.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
-import { nodeCaller } from "../../../src/core/services/node-caller.ts";
-import type { BackgroundJob } from "../../../src/core/services/background-job.ts";
-import { until } from "../../support/waiting.ts";
 import { isOnHold } from "../../../src/core/storage/recovery-hold.ts";
 import { announceOn } from "../../core/services/announced-members.ts";
 import { keyBytes, keyringRowKey } from "../../../src/core/storage/codecs/keys.ts";
 import { encodeKeyring } from "../../../src/core/storage/codecs/row-codec.ts";
 import { followUpProblems } from "../../../src/core/health/follow-up-check.ts";
 import { backupMetrics, backupStatusOf } from "../../../src/features/backups/backup-status.ts";
+import { runSchedule } from "./running-schedule.ts";
 
 const hour = 3_600_000;
 
 describe("scheduled backups", () => {
   let folder: TemporaryFolder;
+  let dataDir: TemporaryFolder;
   let first: ServiceNode;
   let fatal: unknown[];
   let keep: number;
@@ -51,6 +47,7 @@ describe("scheduled backups", () => {
 
   beforeEach(async () => {
     folder = await temporaryFolder();
+    dataDir = await temporaryFolder();
     first = await serviceNode();
     const addresses = { peer: "h:1", grpc: "h:2", https: "h:3" };
     const { nodeId } = backupIdentity;
@@ -64,6 +61,7 @@ describe("scheduled backups", () => {
 
   afterEach(async () => {
     await folder[Symbol.asyncDispose]();
+    await dataDir[Symbol.asyncDispose]();
     assert.deepEqual(fatal, []);
   });
 
@@ -77,43 +75,18 @@ describe("scheduled backups", () => {
   });
   const status = () => backupStatusOf(statusDeps());
 
-  function scheduleOn({ parts, clock }: ServiceNode, identity = backupIdentity) {
-    const timers = new SetTimers();
-    const backups = new BackupService({
-      settings: "{}",
-      group: parts.group,
-      identity,
-      openSnapshot: () => ({
-        ...sourceOf(rows),
-        [Symbol.asyncDispose]: () => Promise.resolve(),
-      }),
-      authorize: () => undefined,
-      clock,
-      onCorruption: (error) => fatal.push(error),
-    });
-    const ignore = (): void => undefined;
-    const jobs: BackgroundJob[] = [];
-    const schedule = new ScheduledBackups({
-      jobs,
+  function scheduleOn(node: ServiceNode, identity = backupIdentity) {
+    return runSchedule(node, {
       settings: settings(),
       identity,
-      services: parts,
-      caller: (options) => nodeCaller(parts, identity.nodeId, options),
-      backups,
+      dataDir: dataDir.path,
+      rows: () => rows,
       openStore: async ({ to }, signal) => {
         const store = directoryStore(to, signal);
         return { ...store, ...faults(store) };
       },
-      log: { notice: ignore, warn: ignore, error: ignore },
-      later: timers.later,
-      onFatal: (error) => fatal.push(error),
+      onJobError: (error) => fatal.push(error),
     });
-    const round = async (afterMs = 0): Promise<void> => {
-      clock.advance(afterMs);
-      await timers.run(0);
-      await until("the round ends", () => timers.waits.length > 0);
-    };
-    return { schedule, round, jobs };
   }
 
   it("are one for each interval, whichever node leads, and the newest are kept", async () => {
@@ -240,11 +213,12 @@ describe("scheduled backups", () => {
   it("are taken again within the interval if the last one disappears", async () => {
     const { round } = scheduleOn(first);
     await round(0);
-    rmSync(join(folder.path, files()[0] ?? ""));
+    await round(hour);
+    rmSync(join(folder.path, files()[1] ?? ""));
 
     await round(600_000);
 
-    assert.deepEqual([sequences(), status()?.failing], [[2], false]);
+    assert.deepEqual([sequences(), status()?.failing], [[1, 3], false]);
   });
 
   describe("whose newest file is damaged later", () => {
@@ -343,6 +317,22 @@ describe("scheduled backups", () => {
 
     faults = () => ({});
     await round(600_000);
+    assert.equal(status()?.failing, false);
+  });
+
+  it("are retried as soon as doctor asks, once their destination is back", async () => {
+    const { schedule, round } = scheduleOn(first);
+    await round();
+    const refuse = () => Promise.reject(new Error("no route"));
+    faults = () => ({ sizeOf: refuse, write: refuse });
+    await round(600_000);
+    faults = () => ({});
+    await round(5_000);
+    assert.equal(status()?.failing, true);
+
+    void schedule.recheck();
+    await round();
+
     assert.equal(status()?.failing, false);
   });
 

@@ -136,13 +136,13 @@ describe("the AWS credentials of a person with a token", () => {
   it("give no console link that outlasts them", async () => {
     const { credentials, expiresAt } = await signIn();
     using client = clientWith(bearerOf(credentials));
-    clock.advance(expiresAt - clock.now() - 1_000);
+    clock.advance(expiresAt - clock.now() - 30_000);
     const { url = "" } = await client.createConsoleLink({});
     const token = url.slice(url.indexOf("#link=") + "#link=".length);
     const console = new ConsoleCredentials(node.services, consoleSettings);
     assert.ok(console.principalOf({ kind: "link", token }));
 
-    clock.advance(1_000);
+    clock.advance(30_000);
 
     assert.throws(() => console.principalOf({ kind: "link", token }), /expired/);
   });

@@ -20,7 +20,7 @@ export class EncryptionInProcess {
       caller,
       backup,
       later: () => () => undefined,
-      onFatal: (error) => {
+      onJobError: (error) => {
         throw error;
       },
       send: (node, request) => dispatcher.call("NoteKeyUse", node, request),

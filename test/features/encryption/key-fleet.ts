@@ -61,7 +61,7 @@ export async function passDays(regions: ProtectedFleet, region: RegionInProcess,
     services: parts,
     caller: (options) => nodeCaller(parts, nodeId(`${region.name}-n1`), options),
     later: timers.later,
-    onFatal: assert.ifError,
+    onJobError: assert.ifError,
   });
   for (let day = 0; day <= days; day += 1) {
     regions.fleet.clock.advance(86_400_000);

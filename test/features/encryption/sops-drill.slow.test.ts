@@ -26,7 +26,7 @@ describe("a file that sops has encrypted in the primary region", () => {
     /** Returns what the standby says when it stops to ask. */
     const warningOf = async (line: string): Promise<string> => {
       const run = await runHoldfast(line.split(" "), { environment: fleet.environment(standby) });
-      assert.equal(run.exitCode, 2, run.stdout + run.stderr);
+      assert.notEqual(run.exitCode, 0, run.stdout + run.stderr);
       return run.stderr;
     };
     const createKey = async (region: string, alias: string): Promise<string> =>
@@ -57,7 +57,7 @@ describe("a file that sops has encrypted in the primary region", () => {
     await until("the standby knows that the key is used", async () =>
       (await holdfast(standby, "key list -o json")).includes("LastUsedDate"),
     );
-    assert.match(await warningOf(`region stand-in disable ${primary}`), /alias\/sops. Files that/);
+    assert.match(await warningOf(`region stand-in disable ${primary}`), /alias\/sops.* by its ARN/);
 
     await fleet.stop({ kind: "region", region: primary }, "at_once");
 

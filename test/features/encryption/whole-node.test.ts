@@ -168,26 +168,26 @@ describe("a node that encrypts for applications", () => {
       assert.match(records, /PutKeyGrant[^]*"grantsAccessTo": "user\/admin"/);
     });
 
-    it("asks before it deletes or moves the alias of a used key, and only then", async () => {
+    it("refuses to delete or move the alias of a used key, and only then", async () => {
       await node.holdfast("key create --alias alias/unused");
       await run(`key encrypt ${KeyId}`, "x");
 
       for (const line of [`delete ${KeyId}`, `move ${KeyId} alias/unused`]) {
-        const { exitCode, stderr } = await run(`key alias ${line}`);
-        assert.equal(exitCode, 2);
-        assert.match(stderr, /Applications have encrypted data with the key/);
+        const { exitCode, stderr } = await run(`key alias ${line} --yes`);
+        assert.equal(exitCode, 1);
+        assert.match(stderr, /Applications use the key of alias\/app[^]*--force/);
       }
       await node.holdfast("key alias delete alias/unused");
     });
 
-    it("asks before it follows another region's identities", async () => {
+    it("refuses to hand a used key to another region's identities", async () => {
       await run(`key encrypt ${KeyId}`, "x");
 
       for (const line of ["identities follow eu-west-1", "join hfr_token --follow"]) {
-        const { exitCode, stderr } = await run(`region ${line}`);
+        const { exitCode, stderr } = await run(`region ${line} --yes`);
 
-        assert.equal(exitCode, 2);
-        assert.match(stderr, /alias\/app\. Their material will be sent to/);
+        assert.equal(exitCode, 1);
+        assert.match(stderr, /alias\/app\. The policies, grants and aliases of[^]*--force/);
       }
     });
 

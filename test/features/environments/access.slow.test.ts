@@ -212,7 +212,7 @@ describe("access to an environment", () => {
         assert.doesNotMatch(stderr, /arn:|secretsmanager:/);
       }
       await dana.fails("secret get APP/dev/OWN -o json", /arn:.* secretsmanager:GetSecretValue/);
-      await dana.fails("secret delete APP/base/OWN --force", /have write .* needs manage/);
+      await dana.fails("secret delete APP/base/OWN --permanently", /have write .* needs manage/);
       await dana.fails(`secret get APP/${"x".repeat(300)}/A`, /Ask an administrator/);
     });
 

@@ -201,12 +201,26 @@ describe("the effect of a batch", () => {
     assert.equal(effect.hasUncheckedReaders, true);
   });
 
+  for (const level of ["write", "own"]) {
+    it(`reports nothing unchecked for a harmless change by someone with ${level}`, async () => {
+      await addReader("bob", "dev/", "keys/");
+      const { principal } = await addUser(shop, "ann");
+      await shop.call("PutGrant", { holder: "user/ann", level, prefix: "dev/" });
+      await shop.call("PutGrant", { holder: "user/ann", level: "read", prefix: "keys/" });
+      await shop.call("PutGrant", { holder: "readers/dev/", level: "read", prefix: "shared/" });
+      const changes = [put("dev/NEW"), put("dev/KEY", "{{holdfast:keys/MAIL}}")];
+      const effect = await plan(changes, principal);
+      assert.equal(effect.hasUncheckedReaders, false);
+      assert.equal(effect.uncheckedValues, 0);
+      assert.equal(effect.uncheckedEnvironments, 0);
+    });
+  }
+
   it("reports unchecked readers when the search for lock-outs runs out of time", async () => {
-    await addReader("ann", "dev/", "shared/");
+    await shop.users(1_001);
     const changes = [put("dev/KEY", "{{holdfast:keys/MAIL}}")];
     assert.equal((await plan(changes)).hasUncheckedReaders, false);
-    let nowMs = shop.clock.monotonicMs();
-    shop.clock.monotonicMs = () => (nowMs += 3_000);
+    shop.stallReaderSearch();
     assert.equal(
       (await plan(changes, undefined, { deadlineMs: Infinity })).hasUncheckedReaders,
       true,

@@ -5,17 +5,22 @@ import {
   breakMessage,
   effectRows,
   lockedOutIn,
-  needsConsent,
   sharesToOffer,
-  findOverrideWord,
-  overrideWord,
 } from "../../../src/features/environments/shared/effect.ts";
+import { findHazards } from "../../../src/features/environments/shared/effect-hazards.ts";
+import { findQuestion, noConsent } from "../../../src/contract/consent.ts";
 import type { BatchEffect, EnvironmentEffect } from "../../../src/generated/public-contract.ts";
 
 const source = "keys/MAIL";
 const share = { folder: "dev/", source };
 const ann = { principal: "user/ann", source, isLiftedByShare: true };
 const changed = { name: "URL", change: "changed", cut: [], staysWith: [] };
+
+const cut = { ...changed, cut: [{ name: "dev/db", isRotated: true }] };
+
+function wordFor(effect: BatchEffect, shares = [] as (typeof share)[]) {
+  return findQuestion(findHazards(effect, shares), noConsent)?.word;
+}
 
 function inDev(findings: Partial<EnvironmentEffect>): BatchEffect {
   const none = {
@@ -29,6 +34,10 @@ function inDev(findings: Partial<EnvironmentEffect>): BatchEffect {
     unusedShares: [],
     openingShares: [],
     leftovers: [],
+    endedTokens: [],
+    endedSyncs: [],
+    endedShares: [],
+    toCreateAgain: [],
     syncs: [],
   };
   return { environments: [{ folders: ["dev/"], ...none, ...findings }] };
@@ -36,7 +45,7 @@ function inDev(findings: Partial<EnvironmentEffect>): BatchEffect {
 
 describe("an effect, as a client shows it", () => {
   it("needs no consent for a new source that every reader may read", () => {
-    assert.ok(!needsConsent(effectRows(inDev({ variables: [changed], newSources: [{ source }] }))));
+    assert.deepEqual(findHazards(inDev({ variables: [changed], newSources: [{ source }] })), []);
   });
 
   for (const [what, effect] of Object.entries({
@@ -44,7 +53,7 @@ describe("an effect, as a client shows it", () => {
     "a break of run alone": inDev({ runProblems: ["NODE_OPTIONS"] }),
     "a break of a hidden environment": { environments: [], hiddenBreaks: 1 },
     "a lock-out": inDev({ lockedOut: [ann] }),
-    "lock-outs beyond the limit": inDev({ omittedLockOuts: 1 }),
+    "lock-outs beyond the limit": inDev({ lockedOut: [ann], omittedLockOuts: 1 }),
     "a new source with unchecked readers": inDev({
       newSources: [{ source }],
       hasUncheckedReaders: true,
@@ -53,9 +62,12 @@ describe("an effect, as a client shows it", () => {
       ...inDev({ newSources: [{ source }] }),
       hiddenEnvironments: 1,
     },
+    "a cut reference to a rotated login": inDev({ variables: [cut] }),
+    "a moved database": inDev({ movedDatabases: ["URL connects to another address"] }),
+    "a hidden sync that selects by name": { environments: [], hiddenSyncCrossings: 1 },
   })) {
     it(`needs consent for ${what}`, () => {
-      assert.ok(needsConsent(effectRows(effect)));
+      assert.equal(findHazards(effect).length, 1);
     });
   }
 
@@ -69,16 +81,20 @@ describe("an effect, as a client shows it", () => {
     });
   }
 
-  for (const [what, effect] of Object.entries({
-    "a cut reference to a rotated login": inDev({
-      variables: [{ ...changed, cut: [{ name: "dev/db", isRotated: true }] }],
-    }),
-    "a moved database": inDev({ movedDatabases: ["URL connects to another address"] }),
-  })) {
-    it(`warns of ${what}, even where the client lists the changes itself`, () => {
-      assert.equal(effectRows(effect, { own: ["dev/"] })[0]?.kind, "warning");
-    });
-  }
+  it("lets a preview override the login that it inherits", () => {
+    const variables = [{ ...cut, change: "moved" }];
+    assert.deepEqual(findHazards(inDev({ folders: ["shop/previews/12/"], variables })), []);
+  });
+
+  it("says the same hazard of several previews once", () => {
+    const environments = ["shop/previews/1/", "shop/previews/2/"].flatMap(
+      (folder) => inDev({ folders: [folder], problems: ["URL"] }).environments,
+    );
+    assert.deepEqual(
+      findHazards({ environments }).map(({ message }) => message),
+      ["2 previews in shop/previews/ would no longer resolve: URL."],
+    );
+  });
 
   it("shows a reviewer the variable that follows a proposed one", () => {
     const effect = inDev({ variables: [{ ...changed, name: "HOST" }, changed] });
@@ -91,15 +107,12 @@ describe("an effect, as a client shows it", () => {
       isProtected: true,
       protectionProblems: [{ message: "it needs", source }],
     });
-    assert.equal(findOverrideWord(effect), "dev");
-    assert.equal(findOverrideWord(effect, { shares: [share] }), undefined);
+    assert.equal(wordFor(effect), "dev");
+    assert.equal(wordFor(effect, [share]), undefined);
   });
 
   it("needs a fixed word for a protected environment that the user may not see", () => {
-    assert.equal(
-      findOverrideWord({ environments: [], unlistedProtectedBreaks: 1 }),
-      overrideWord(undefined),
-    );
+    assert.equal(wordFor({ environments: [], unlistedProtectedBreaks: 1 }), "override");
   });
 
   it("has a message for a break", () => {

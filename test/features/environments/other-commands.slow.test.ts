@@ -24,14 +24,14 @@ describe("an environment", () => {
       const [grpc, aws] = await reader(node, way);
       await read(grpc, aws, `${space.app}/dev/`);
       await grpc.getSecretValue({ secretId: `${space.app}/dev/.environment` });
-      const report = await space.ok(`access offboard user/${way} --dry-run -o json`);
-      const lists = JSON.parse(report) as Record<string, { Name: string }[]>;
+      const report = await space.type(`access offboard user/${way} --dry-run -o json`);
+      const lists = JSON.parse(report.stdout) as Record<string, { Name: string }[]>;
       // The other tests' applications have copies of these values.
       const namesIn = (list: string) =>
         lists[list]?.flatMap(({ Name }) => (Name.startsWith("APP/") ? Name : [])).sort();
       const stored = ["APP/base/TOKEN", "APP/dev/OWN", "APP/keys/KEY"];
       assert.deepEqual(namesIn("Secrets"), stored);
-      assert.deepEqual(namesIn("Checklist"), ["APP/base/KEY", ...stored]);
+      assert.deepEqual(namesIn("Checklist"), stored);
     });
   }
 
@@ -61,7 +61,7 @@ describe("an environment", () => {
   it("returns from an exported file", async () => {
     const space = await application(node);
     await space.ok("export dev.json --prefix APP/dev/");
-    await space.ok("import dev.json --prefix APP/back/ --yes");
+    await space.ok("import dev.json --prefix APP/back/ --yes --force");
     await assertWorks(node.client, `${space.app}/back/`);
   });
 
@@ -91,7 +91,7 @@ describe("an environment", () => {
     await assertWorks(restored.client, `${space.app}/dev/`);
     const { environments } = await restored.client.listEnvironments({ prefix: space.app });
     assert.equal(environments.length, 2);
-    const exposed = await restored.holdfast("cluster exposed --include-plain");
+    const exposed = await restored.checked("cluster exposed --include-plain");
     assert.match(exposed, /base\/TOKEN/);
     assert.doesNotMatch(exposed, /\.environment/);
   });
@@ -109,7 +109,7 @@ describe("an environment", () => {
 
     const holder = "user/grantee";
     await node.client.putGrant({ holder, level: "write", prefix: `${space.app}/base/` });
-    await space.ok(`${grant} --with-sources --for 1h`);
+    await space.fails(`${grant} --with-sources --for 1h`, /also keeps a grant of write/);
     await assertWorks(user, `${space.app}/dev/`);
     const { grants } = await node.client.listGrants({ holder });
     assert.deepEqual(

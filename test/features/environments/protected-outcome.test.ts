@@ -91,7 +91,7 @@ describe("the outcome of a write to a protected environment", () => {
 
     it("may not be an earlier include's value", async () => {
       await shop.store(put("shared/ZONE"), put("late/ZONE"), put("late/OTHER"));
-      await shop.store(define("dev/", { include: ["shared/", "late/"] }));
+      await force(define("dev/", { include: ["shared/", "late/"] }));
       await assertStopped(shop.store(remove("late/ZONE")), /ZONE would fall back/);
       const swapped = define("dev/", { include: ["late/", "shared/"] });
       await assertStopped(shop.store(swapped), /ZONE would fall back/);

@@ -1,6 +1,7 @@
 // What the server checks in any environment, if a write requests it.
 import assert from "node:assert/strict";
 
+import { findHazards } from "../../../src/features/environments/shared/effect-hazards.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import {
   define,
@@ -13,6 +14,9 @@ import {
   times,
 } from "./shop.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
+import { addUser } from "../../core/services/access/known-user.ts";
+import { deny } from "../replication/protected-fleet.ts";
+import type { Principal } from "../../../src/core/access/principal.ts";
 import { randomUUID } from "node:crypto";
 import type { RefusedError } from "../../../src/contract/errors/errors.ts";
 
@@ -33,6 +37,40 @@ describe("an environment that is not protected", () => {
       "environments_broken",
     );
     await shop.call("DeleteSecret", { secretId: "shared/DB" });
+  });
+
+  describe("with a reader who lacks a used secret", () => {
+    const write = { secretId: "dev/KEY", secretString: "{{holdfast:keys/MAIL}}" };
+    const send = (options: object, by?: Principal) =>
+      shop.call("PutSecretValue", { ...write, ...options, clientRequestToken: randomUUID() }, by);
+
+    beforeEach(async () => {
+      await addUser(shop, "ann");
+      for (const prefix of ["dev/", "shared/"]) {
+        await shop.call("PutGrant", { holder: "user/ann", level: "read", prefix });
+      }
+    });
+
+    it("rejects the lock-out only if the write requests the check", async () => {
+      await assert.rejects(
+        send({ rejectBreaks: true }),
+        /In dev\/: user\/ann could not read keys\/MAIL/,
+      );
+      await send({});
+    });
+
+    it("accepts the write once the secret is shared", async () => {
+      await shop.call("PutGrant", { holder: "readers/dev/", level: "read", prefix: "keys/" });
+      await assert.doesNotReject(send({ rejectBreaks: true }));
+    });
+
+    it("neither names nor counts the reader for a writer who may not see them", async () => {
+      const writer = await shop.user(deny("holdfast:ListSecretAccess"));
+      await assert.rejects(
+        send({ rejectBreaks: true }, writer),
+        /In dev\/: some of its readers could not read/,
+      );
+    });
   });
 
   it("is checked without a definition if the write lists its folders", async () => {
@@ -76,43 +114,51 @@ describe("an environment that is not protected", () => {
     await shop.batch({ changes, checkEnvironments: true });
   });
 
-  it("is left out beyond 200 others only if plain text replaces plain text", async () => {
-    await shop.store(...times(200, (at) => define(`app${at}/`, { include: ["shared/"] })));
-    const countUnchecked = async (change: SecretChange) =>
-      (await shop.batch({ changes: [change], dryRun: true, checkEnvironments: true }))
-        .hiddenEnvironments;
-    assert.equal(await countUnchecked(put("shared/HOST", "new")), 1);
-    assert.equal(await countUnchecked(put("shared/HOST", "{}")), 0);
-    assert.equal(await countUnchecked(put("shared/HOST", "long".repeat(100))), 0);
-    await assertRefused(countUnchecked(put("shared/DB", "text")), "environments_broken");
-  });
+  describe("beyond 200 others", () => {
+    const last = "zoo/apps/qa/";
+    const assertBroken = (change: SecretChange) =>
+      assert.rejects(shop.batch({ changes: [change], rejectBreaks: true }), /In zoo\/apps\/qa\//);
 
-  it("is not left out beyond 200 others for a label move, or a value that the writer may not read", async () => {
-    await shop.store(...times(200, (at) => define(`app${at}/`, { include: ["shared/"] })));
-    const dryRun = { dryRun: true, checkEnvironments: true };
-    const writer = await shop.user(unreadable("shared/HOST"));
-    const unread = await shop.batch({ changes: [put("shared/HOST", "new")], ...dryRun }, writer);
-    assert.equal(unread.hiddenEnvironments, 0);
-
-    const { versionId } = await shop.call("GetSecretValue", {
-      secretId: "shared/HOST",
+    beforeEach(async () => {
+      await shop.store(put("base/LOGIN", '{"user":"app"}'), put("lib/JSON", '{"user":"app"}'));
+      await shop.store(put("lib/TEXT"));
+      await shop.store(
+        ...times(200, (at) => define(`app${at}/`, { include: ["lib/"] })),
+        define(last, { include: ["base/", "lib/"] }),
+        put(`${last}USERS`, "{{holdfast:./LOGIN#user}}{{holdfast:./JSON#user}}"),
+      );
     });
-    await shop.store(put("shared/HOST", "new"));
-    const move = {
-      name: "shared/HOST",
-      action: "update",
-      labels: [{ label: "AWSCURRENT", versionId }],
-    };
-    assert.equal((await shop.batch({ changes: [move], ...dryRun })).hiddenEnvironments, 0);
+
+    it("has none of its values decrypted for a plain write", async () => {
+      const { view } = shop.group;
+      const value = view.sealedValue.bind(view);
+      view.sealedValue = (name, id) =>
+        name.startsWith(last) ? assert.fail(name) : value(name, id);
+      const changes = [put("lib/TEXT", "new"), put("lib/NEW")];
+      const { effect } = await shop.batch({ changes, dryRun: true, withEffect: true });
+      assert.equal(effect?.uncheckedEnvironments, 0);
+    });
+
+    it("is checked if plain text replaces a JSON object", () => assertBroken(put("lib/JSON")));
+
+    it("is checked if a new variable overrides another", () => assertBroken(put("lib/LOGIN")));
   });
 
   it("makes a requested check fail if the time did not suffice for it", async () => {
     await shop.store(define("qa/", { include: ["shared/"] }));
-    duringListing(shop.group.view, async () => {
-      shop.clock.advance(3_000);
-    });
-    const request = { changes: [put("shared/HOST")], rejectBreaks: true };
-    await assert.rejects(shop.batch(request), /could not be checked before the deadline/);
+    const slowly = (options: object) => {
+      duringListing(shop.group.view, async () => {
+        shop.clock.advance(3_000);
+      });
+      return shop.batch({ changes: [put("shared/HOST")], ...options });
+    };
+    await assert.rejects(slowly({ rejectBreaks: true }), /not be checked before the deadline/);
+    const { effect } = await slowly({ dryRun: true, withEffect: true });
+    const lateEnvironments = Number(effect?.lateEnvironments);
+    assert.match(
+      String(findHazards({ environments: [], lateEnvironments })[0]?.message),
+      /before the deadline/,
+    );
   });
 
   it("cannot be protected while a value refers to a secret that it does not declare", async () => {

@@ -50,7 +50,7 @@ export function duringListing(view: MemoryState, happening: () => Promise<unknow
 const allButListing = { Effect: "Allow", NotAction: "secretsmanager:ListSecrets", Resource: "*" };
 
 export async function openShop() {
-  const node = await serviceNode();
+  const node = await serviceNode({ limits: { secretsPerRegion: 10_000 } });
   const batch = (request: DraftOf<"ChangeSecrets">, by?: Principal) =>
     node.call("ChangeSecrets", { clientRequestToken: randomUUID(), ...request }, by);
   const store = (...changes: SecretChange[]) => batch({ changes });

@@ -356,7 +356,7 @@ describe("an access request", () => {
       services,
       caller: (options) => nodeCaller(services, nodeId("n1"), options),
       later: timers.later,
-      onFatal: assert.ifError,
+      onJobError: assert.ifError,
     });
 
     await timers.run();

@@ -11,7 +11,7 @@ import { team, type Team } from "./team.ts";
 import { findExpiringCredentials } from "../../../src/core/services/access/expiring-credentials.ts";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
-import { listReceivedBy } from "../../../src/features/grants/api.ts";
+import { listLeftBehind } from "../../../src/features/grants/api.ts";
 import { addProvider, signOn, verified } from "../people/company.ts";
 import { decisionIn } from "../../../src/core/api/auth/authenticator.ts";
 
@@ -61,7 +61,10 @@ describe("a service token", () => {
     await create();
     const caller = { ...callOn(t.node).caller, principal: await t.user("max") };
     await t.grant("user/max", "manage", "shop/");
-    const seen = await listReceivedBy({ deps: t.node.parts, caller }, "user/lee", "shop/");
+    const seen = await listLeftBehind(
+      { deps: t.node.parts, caller },
+      { holder: "user/lee", prefix: "shop/", loss: "ownership" },
+    );
     assert.deepEqual(
       seen.map(({ name }) => name),
       ["a service token that you may not see"],
@@ -260,7 +263,10 @@ describe("a service token", () => {
     await t.region.putPolicy("user/dana", [allow("*")]);
     await t.node.call("CreateToken", { principal }, t.dana);
     const call = { deps: t.node.parts, caller: { principal: t.lee } };
-    assert.equal((await listReceivedBy(call, "user/dana", "")).length, 1);
+    assert.equal(
+      (await listLeftBehind(call, { holder: "user/dana", prefix: "", loss: "ownership" })).length,
+      1,
+    );
   });
 
   it("stays with the person who received it when their address is reassigned", async () => {
@@ -278,8 +284,24 @@ describe("a service token", () => {
     await t.node.call("ReassignAddress", { who: `company:person/${address}`, subject: "second" });
 
     const call = { deps: t.node.parts, caller: { principal: t.lee } };
-    assert.equal((await listReceivedBy(call, "company:person/first", "")).length, 1);
-    assert.deepEqual(await listReceivedBy(call, "company:person/second", ""), []);
+    assert.equal(
+      (
+        await listLeftBehind(call, {
+          holder: "company:person/first",
+          prefix: "",
+          loss: "ownership",
+        })
+      ).length,
+      1,
+    );
+    assert.deepEqual(
+      await listLeftBehind(call, {
+        holder: "company:person/second",
+        prefix: "",
+        loss: "ownership",
+      }),
+      [],
+    );
     assert.match(String(await receiver()), /#first$/);
   });
 

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { checkShares } from "../../../src/contract/health/shares.ts";
-import { describeAffectedShares } from "../../../src/features/environments/shared/shares.ts";
+import { findHazards } from "../../../src/features/environments/shared/effect-hazards.ts";
+import { effectRows } from "../../../src/features/environments/shared/effect.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { copyWorld, type CopyWorld } from "../environments/shared/copy-world.ts";
 import { define, put } from "../environments/shop.ts";
@@ -17,7 +18,12 @@ describe("a share", () => {
     put(`${folder}.environment`, JSON.stringify(definition));
   const warningsOf = async (change: SecretChange, client = world.admin) => {
     const request = { changes: [change], dryRun: true, withEffect: true };
-    return describeAffectedShares((await client.changeSecrets(request)).effect).join("\n");
+    const { effect = { environments: [] } } = await client.changeSecrets(request);
+    const remarks = effectRows(effect).filter(({ kind }) => kind === "warning");
+    const hazards = findHazards(effect).filter(({ code }) => code === "opened_by_share");
+    return [...remarks.map(({ text }) => text), ...hazards.map(({ message }) => message)].join(
+      "\n",
+    );
   };
   const doctor = async (more: object = {}) => {
     const findings = await checkShares((request) =>
@@ -62,7 +68,7 @@ describe("a share", () => {
     it("is named if it would open a new environment", async () => {
       assert.match(
         await warningsOf(define("shared/eu/")),
-        /opens shared\/eu\/ to the readers of api/,
+        /would open shared\/eu\/ to the readers of api/,
       );
     });
 

@@ -6,7 +6,7 @@ import { identityOf } from "../../../src/core/api/audited-identity.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { findExpiringCredentials } from "../../../src/core/services/access/expiring-credentials.ts";
 import { decodePrincipal, encodePrincipal } from "../../../src/core/services/principal-codec.ts";
-import { listTrustsCreatedBy } from "../../../src/features/grants/api.ts";
+import { listLeftBehind } from "../../../src/features/grants/api.ts";
 import { callOn } from "../../core/services/access/known-user.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { loopbackCertificate } from "../../support/test-certificates.ts";
@@ -272,8 +272,9 @@ describe("a service token that trusts a workload", () => {
     beforeEach(() => create());
 
     it("is listed by the offboarding, and goes on working", async () => {
+      const { principal } = await listed();
       const { remaining } = await t.region.must("Offboard", { who: "user/lee" });
-      assert.deepEqual(remaining, [{ kind: "trusted workload", name, command }]);
+      assert.deepEqual(remaining, [{ kind: "trusted workload", name, command, principal }]);
       assert.deepEqual(await t.readable(await signIn()), production);
     });
 
@@ -292,7 +293,10 @@ describe("a service token that trusts a workload", () => {
     it("keeps its subject from a manager", async () => {
       const caller = { ...callOn(t.node).caller, principal: await t.user("max") };
       await t.grant("user/max", "manage", "shop/");
-      const seen = await listTrustsCreatedBy({ deps: t.node.parts, caller }, "user/lee", "shop/");
+      const seen = await listLeftBehind(
+        { deps: t.node.parts, caller },
+        { holder: "user/lee", prefix: "shop/", loss: "ownership" },
+      );
       assert.deepEqual(
         seen.map((each) => each.name),
         ["a service token that you may not see, which trusts a workload"],

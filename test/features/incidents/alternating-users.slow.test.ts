@@ -32,6 +32,14 @@ async function takeOver(person: Commands, report: string, name: string): Promise
   }
 }
 
+async function rollBack(
+  node: Pick<LeasingNode, "client" | "holdfast">,
+  secretId: string,
+): Promise<void> {
+  const { versionId } = await node.client.getSecretValue({ secretId, versionStage: "AWSPREVIOUS" });
+  await node.holdfast(`secret rollback ${secretId} --to ${versionId}`);
+}
+
 describe("a leaver who knows the password of an alternating user", () => {
   it("is listed until it stops working, which one offboarding achieves", async function () {
     await using server = await postgres(this, "Debian's");
@@ -66,13 +74,11 @@ describe("a leaver who knows the password of an alternating user", () => {
     const logIn = (user: string) => server.as({ ...loginOf(user), dbname: "postgres" }, "SELECT 1");
     for (const user of users) await logIn(user);
 
-    const report = await node.holdfast("access offboard user/lee --rotate -o text");
+    const report = await node.checked("access offboard user/lee --rotate -o text");
 
     assert.match(report, /rotated#password \(the previous login[^]*waiting#password/);
-    await until("the preview is clear", async () =>
-      (await node.holdfast("access offboard user/lee --dry-run -o yaml")).includes(
-        "Verdict: clear",
-      ),
+    await until("the preview lists no secret", async () =>
+      (await node.checked("access offboard user/lee --dry-run -o yaml")).includes("Secrets: []"),
     );
     for (const user of users) await assert.rejects(logIn(user), /password/);
   });
@@ -106,13 +112,10 @@ describe("a leaver who knows the password of an alternating user", () => {
     await takeOver(node, report, "db/shop");
     await node.holdfast(/holdfast (lease update \S+)/.exec(report)?.[1] ?? assert.fail(report));
     await settled("db/shop");
-    assert.doesNotMatch(await node.says(0, "access offboard user/pat --rotate"), /cancel|take it/);
+    assert.doesNotMatch(await node.checked("access offboard user/pat --rotate"), /cancel|take it/);
     await settled("db/shop");
     await assert.rejects(server.as({ ...known, dbname: "postgres" }, "SELECT 1"), /password/);
-    assert.match(
-      await node.holdfast("access offboard user/pat --dry-run -o yaml"),
-      /Verdict: clear/,
-    );
+    assert.match(await node.checked("access offboard user/pat --dry-run -o yaml"), /Secrets: \[\]/);
 
     // After a switch to a single user, nothing changes the other user's password.
     const sam = await node.holder("sam");
@@ -123,15 +126,15 @@ describe("a leaver who knows the password of an alternating user", () => {
       await settled("db/shop");
     }
     await server.as({ ...retired, dbname: "postgres" }, "SELECT 1");
-    assert.match(await node.says(0, "access offboard user/sam"), /the previous login/);
+    assert.match(await node.checked("access offboard user/sam"), /the previous login/);
 
     // A rollback does not change the database.
     const tom = await node.holder("tom");
     await node.holdfast("access grant tom read db/shop");
     const undone = await tom.login("db/shop");
-    await node.holdfast("secret rollback db/shop --yes");
+    await rollBack(node, "db/shop");
     await server.as({ ...undone, dbname: "postgres" }, "SELECT 1");
-    assert.match(await node.says(0, "access offboard user/tom"), /the previous login/);
+    assert.match(await node.checked("access offboard user/tom"), /the previous login/);
   });
 });
 
@@ -202,14 +205,14 @@ describe("a leaver who configured the rotation of a Redis user", () => {
     await takeOver(node, report, "db/weak");
     await Promise.all(["db/strong", "db/weak"].map(settled));
     assert.match(
-      await node.says(0, "access offboard user/kim --rotate -o text"),
+      await node.checked("access offboard user/kim --rotate -o text"),
       /weak#password \(the prev/,
     );
     await settled("db/weak");
     for (const login of known) await assert.rejects(send(login, "PING"), /WRONGPASS/);
     await node.client.deleteSecret({ secretId: "db/strong" });
     assert.match(
-      await node.says(0, "access offboard user/kim --dry-run -o text"),
+      await node.checked("access offboard user/kim --dry-run -o text"),
       /secret restore db\/strong[^]*Credentials to change: none/,
     );
 
@@ -223,13 +226,10 @@ describe("a leaver who configured the rotation of a Redis user", () => {
     await send(server.superuser, `ACL SETUSER weak >manual-4711 <${newer}`);
     await node.holdfast("secret set db/weak password=manual-4711");
     await send(older, "PING");
-    assert.match(await node.says(0, "access offboard user/max --rotate"), /the previous login/);
+    assert.match(await node.checked("access offboard user/max --rotate"), /the previous login/);
     await settled("db/weak");
     await assert.rejects(send(older, "PING"), /WRONGPASS/);
-    assert.match(
-      await node.says(0, "access offboard user/max --dry-run -o yaml"),
-      /Verdict: clear/,
-    );
+    assert.match(await node.checked("access offboard user/max --dry-run -o yaml"), /Secrets: \[\]/);
 
     // A switch to alternating users leaves the first user all of its passwords.
     const lou = await node.holder("lou");
@@ -243,18 +243,18 @@ describe("a leaver who configured the rotation of a Redis user", () => {
       await node.holdfast("secret set db/weak password=manual-0815");
     }
     // So does a rollback to that user, and the rotation away from it.
-    for (const line of ["secret rollback db/weak --yes", "secret rotate db/weak"]) {
-      await node.holdfast(line);
+    for (const step of [
+      () => rollBack(node, "db/weak"),
+      () => node.holdfast("secret rotate db/weak"),
+    ]) {
+      await step();
       await settled("db/weak");
-      assert.match(await node.says(0, "access offboard user/lou --dry-run"), /the previous login/);
+      assert.match(await node.checked("access offboard user/lou --dry-run"), /the previous login/);
     }
     await send({ username, password }, "PING");
-    assert.match(await node.says(0, "access offboard user/lou --rotate"), /the previous login/);
+    assert.match(await node.checked("access offboard user/lou --rotate"), /the previous login/);
     await settled("db/weak");
     await assert.rejects(send({ username, password }, "PING"), /WRONGPASS/);
-    assert.match(
-      await node.says(0, "access offboard user/lou --dry-run -o yaml"),
-      /Verdict: clear/,
-    );
+    assert.match(await node.checked("access offboard user/lou --dry-run -o yaml"), /Secrets: \[\]/);
   });
 });

@@ -19,10 +19,7 @@ describe("a leaver's checklist", () => {
     runHoldfast(line.split(" "), { environment: { ...node.environment, HOLDFAST_TOKEN: token } });
 
   async function report(line: string, token?: string) {
-    const { stdout, stderr, exitCode } = await run(
-      `access offboard ${line} --strict -o json`,
-      token,
-    );
+    const { stdout, stderr, exitCode } = await run(`access offboard ${line} -o json`, token);
     assert.notEqual(stdout, "", stderr);
     const json = JSON.parse(stdout) as { Checklist: ChecklistRow[]; Verdict: string };
     const states = json.Checklist.map(({ Name, State }) => `${Name} ${State}`);
@@ -67,8 +64,8 @@ describe("a leaver's checklist", () => {
       "ann/C replaced",
     ]);
     const { states, exitCode } = await report("user/ann --accept ann/");
-    assert.deepEqual([states, exitCode], [["ann/A in-use", "ann/B accepted", "ann/C accepted"], 1]);
-    const closed = await run("access offboard user/ann --strict --accept ann/ --accept ann/A");
+    assert.deepEqual([states, exitCode], [["ann/A in-use", "ann/B accepted", "ann/C accepted"], 4]);
+    const closed = await run("access offboard user/ann --accept ann/ --accept ann/A");
     assert.equal(closed.exitCode, 0);
     assert.match(
       closed.stdout,
@@ -154,7 +151,7 @@ describe("a leaver's checklist", () => {
     assert.deepEqual([pending.states, pending.Verdict], [["fay/NEW in-use"], "findings"]);
     await node.client.withdrawProposal({ proposalId });
     const withdrawn = await report("user/fay");
-    assert.deepEqual([withdrawn.states, withdrawn.Verdict], [["fay/NEW replaced"], "clear"]);
+    assert.deepEqual([withdrawn.states, withdrawn.Verdict], [["fay/NEW replaced"], "findings"]);
   });
 
   it("begins with a summary of one screen, and lists settings apart and no definition", async () => {

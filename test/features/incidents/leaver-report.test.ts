@@ -312,12 +312,6 @@ describe("the report of an offboarding", () => {
       assert.equal(await state(`${name}@v1`, `${name}@v2`), "accepted");
     });
 
-    it("keeps a finding whose name was given only for its gap", async () => {
-      see({ ...current, isOpened: false });
-      assert.equal((await report({ accept: [name] })).findings, 1);
-      assert.equal((await report({ accept: [name, name] })).findings, 0);
-    });
-
     it("saves only the chosen row, even if its version's ID names another", async () => {
       see(current, "v1\napp/OTHER");
       see(current, "v1", "app/OTHER");

@@ -104,10 +104,10 @@ describe("offboarding", () => {
         return give(user, `user/${name}`);
       };
       const [leaverHas, stayerHas] = [await holder(`leaver${at}`), await holder(`stayer${at}`)];
-      await node.holdfast(`access offboard user/leaver${at} --dry-run`);
+      await node.checked(`access offboard user/leaver${at} --dry-run`);
       assert.ok(await leaverHas());
 
-      await node.holdfast(`access offboard user/leaver${at}`);
+      await node.checked(`access offboard user/leaver${at}`);
       await node.holdfast(`access reinstate user/leaver${at}`);
 
       assert.deepEqual([await leaverHas(), await stayerHas()], [false, true]);

@@ -60,7 +60,7 @@ export class Plantation {
   }
 
   async plant(folder: string): Promise<void> {
-    await this.node.holdfast(`set APP_NAME=shop -e ${folder}`);
+    await this.node.holdfast(`set --plain APP_NAME=shop -e ${folder}`);
     for (const [name, form] of forms) {
       for (const copy of [1, 2]) await this.#put(`${folder}${name}_${copy}`, this.#fresh(form));
     }

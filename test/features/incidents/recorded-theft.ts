@@ -29,7 +29,7 @@ export async function recordStolenValues(node: ServiceNode): Promise<void> {
     services: node.parts,
     caller: () => callerOf(node.clock),
     later: timers.later,
-    onFatal: (error) => fatal.push(error),
+    onJobError: (error) => fatal.push(error),
   });
   await timers.run(0);
   while (job.status.lastSuccessAt === undefined && fatal.length === 0) await nextTurn();

@@ -1,7 +1,7 @@
 // Two regions whose responses a test chooses, for the workflows that merge them into a checklist.
 import assert from "node:assert/strict";
 import { withAllLists } from "../../../src/base/message-shape.ts";
-import { isSettled } from "../../../src/features/incidents/shared/checklist.ts";
+import { outcomeOf } from "../../../src/contract/verdict.ts";
 import { Inquiry, type Report } from "../../../src/features/incidents/shared/inquiry.ts";
 import type { PublicOperationName } from "../../../src/contract/operations.ts";
 import { messageShapes } from "../../../src/generated/public-contract.ts";
@@ -64,7 +64,7 @@ export function summarize({ checklist, verdict: { gaps, findings } }: Report) {
     states: Object.fromEntries(checklist.rows.map(({ Name, State }) => [Name, State])),
     gaps: gaps.join("\n"),
     findings,
-    isSettled: isSettled(checklist, gaps),
+    isSettled: outcomeOf({ gaps, findings }) === "clear",
     checklist,
   };
 }

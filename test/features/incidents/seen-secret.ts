@@ -72,7 +72,7 @@ export class SeenSecret {
       },
       onEvent: () => undefined,
       onInternalError: assert.ifError,
-      onFatal: assert.ifError,
+      onJobError: assert.ifError,
     });
     scheduler.poll();
     for (const callback of due) {

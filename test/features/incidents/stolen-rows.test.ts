@@ -42,7 +42,7 @@ describe("a secret's row after a theft", () => {
     await steal();
     const timers = new SetTimers();
     const { services, caller } = secret.region.service;
-    const deps = { services, caller, later: timers.later, onFatal: assert.ifError };
+    const deps = { services, caller, later: timers.later, onJobError: assert.ifError };
     const job = startRecordingStolenValues(deps);
     await timers.run(20);
     await job.close();
@@ -156,8 +156,14 @@ describe("a secret's row after a theft", () => {
     assert.equal(await row(leased.name), "in-use: a leased login may still work");
   });
 
-  it("is in use while a stolen reference is current", async () => {
+  it("does not exist for a value that is only a reference", async () => {
     await secret.create("{{holdfast:app/OTHER}}");
+    await steal();
+    assert.equal(await row(), "no row");
+  });
+
+  it("is in use while a stolen text around a reference is current", async () => {
+    await secret.create("ab-{{holdfast:app/OTHER}}");
     await steal();
     assert.equal(await row(), "in-use: a stolen version is current");
   });

@@ -50,7 +50,7 @@ describe("the survivor of a theft", () => {
 
     await until("the values are recorded", async () => !(await client.listExposures({})).gap);
     assert.deepEqual(secretsIn(await client.listExposures({})), ["reused", "line", "field"]);
-    const flags = "--accept reused --accept line --accept field --strict";
+    const flags = "--accept reused --accept line --accept field";
     await assert.rejects(
       second.holdfast(`cluster exposed ${flags}`),
       /^old@stolen-\d+ +# no longer current/m,

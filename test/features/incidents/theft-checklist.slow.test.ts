@@ -55,7 +55,7 @@ describe("the checklist of a theft", () => {
   after(() => node[Symbol.asyncDispose]());
 
   async function exposed(flags: string, environment = node.environment) {
-    const run = await runHoldfast(`cluster exposed ${flags} -o json`.split(" "), { environment });
+    const run = await runHoldfast(`cluster exposed ${flags} -o json`.split(/ +/), { environment });
     assert.notEqual(run.stdout, "", run.stderr);
     return { ...(JSON.parse(run.stdout) as Report), ...run };
   }
@@ -67,7 +67,7 @@ describe("the checklist of a theft", () => {
   }
 
   it("has a row for each stolen secret, proposed value and copy", async () => {
-    const { Checklist, exitCode } = await exposed("--strict");
+    const { Checklist, exitCode } = await exposed("");
     assert.deepEqual(
       Checklist.flatMap(({ Name, State }) => (Name.includes("/") ? `${State} ${Name}` : [])),
       [
@@ -84,30 +84,29 @@ describe("the checklist of a theft", () => {
     assert.equal(exitCode, 1);
   });
 
-  it("counts a working token in the verdict, and a replaced value only with --strict", async () => {
-    const { Exposures } = await exposed("--strict");
+  it("counts a working token and a replaced value in the verdict", async () => {
+    const { Exposures } = await exposed("");
     const listed = Exposures.map(({ Name }) => `--accept ${Name}`).join(" ");
-    assert.equal((await exposed(`${listed} --fail-if-any`)).exitCode, 1);
+    assert.equal((await exposed(`${listed} --accept app/`)).exitCode, 1);
     const inUse = `${listed} --accept app/prod/TOKEN`;
-    assert.doesNotMatch(await node.holdfast(`cluster exposed ${inUse} --fail-if-any`), /clear/);
-    const { Verdict, Open, exitCode } = await exposed(`${inUse} --strict`);
-    assert.deepEqual([Verdict, Open, exitCode], ["clear", 4, 1]);
-    const text = await node.holdfast(`cluster exposed ${inUse} --accept app/ --strict`);
+    const { Verdict, Open, exitCode } = await exposed(inUse);
+    assert.deepEqual([Verdict, Open, exitCode], ["findings", 4, 1]);
+    const text = await node.holdfast(`cluster exposed ${inUse} --accept app/`);
     assert.match(text, /^0 open, 0 retired by Holdfast, 9 accepted by user\/admin-\w+\.$/m);
   });
 
   it("counts the rows beyond --limit, and adds nothing to --output text", async () => {
-    const [all, one] = [await exposed("--strict"), await exposed("--limit 1")];
+    const [all, one] = [await exposed(""), await exposed("--limit 1")];
     assert.deepEqual([one.Checklist.length, one.Open], [1, all.Open]);
-    const next = await exposed(`--limit 1 --strict ${fileOf(one)}`);
+    const next = await exposed(`--limit 1 ${fileOf(one)}`);
     assert.deepEqual([next.Open, next.exitCode], [all.Open - 1, 1]);
-    assert.doesNotMatch(await node.holdfast("cluster exposed -o text"), /CHANGED|open/i);
+    assert.doesNotMatch(await node.checked("cluster exposed -o text"), /CHANGED|open/i);
   });
 
   it("audits a file of 10,000 lines, which does not close the rows of another theft", async () => {
-    const report = await exposed("--strict");
+    const report = await exposed("");
     const others = Array.from({ length: 10_000 - report.Open }, (_, at) => `n${at}@stolen-1`);
-    const flags = `--strict --fail-if-any ${fileOf(report, others)}`;
+    const flags = fileOf(report, others);
     assert.equal((await exposed(flags)).exitCode, 0);
     await until("every line is audited", async () => {
       let text = "";
@@ -133,7 +132,7 @@ describe("the checklist of a theft", () => {
     const { token = "" } = await node.client.createToken({ principal });
     const environment = { ...node.environment, HOLDFAST_TOKEN: token };
 
-    const flags = `--strict ${fileOf(await exposed("--strict", environment))}`;
+    const flags = fileOf(await exposed("", environment));
     const { Open, exitCode, Gaps, stdout } = await exposed(flags, environment);
     assert.deepEqual([Open, exitCode], [0, 1]);
     assert.match(Gaps.join(), /--accept search:copies/);
@@ -153,7 +152,7 @@ describe("the checklist of a theft", () => {
     await restored.holdfast("secret rotate db --function postgres-single-user --every 30");
 
     await until("its row is retired", async () =>
-      /# Retired by Holdfast.*\n# db /.test(await restored.holdfast("cluster exposed")),
+      /# Retired by Holdfast.*\n# db /.test(await restored.checked("cluster exposed")),
     );
     await assert.rejects(server.as(login, "SELECT 1"), /password/);
   });

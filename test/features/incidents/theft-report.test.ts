@@ -43,7 +43,7 @@ describe("the report of a theft", () => {
     });
   }
 
-  it("names the keys that may have been used after the backup, but is still settled", async () => {
+  it("has a gap for the keys that may have been used after the backup", async () => {
     const possiblyUsedKeys = [
       ...Array.from({ length: 30 }, (_, at) => `alias/${at}`),
       "alias/sops",
@@ -51,9 +51,9 @@ describe("the report of a theft", () => {
     regions.us.ListExposures = page({ possiblyUsedKeys });
     const found = await theft(regions.inquiry(), {});
 
-    assert.match(found.notes.join(), /first used after the backup: .*alias\/sops\./);
+    assert.match(summarize(found).gaps, /first used after the backup: .*alias\/sops\./);
     assert.deepEqual(found.possiblyUsedKeys, possiblyUsedKeys);
-    assert.equal(summarize(found).isSettled, true);
+    assert.equal((await report({ accept: ["search:keys"] })).isSettled, true);
   });
 
   it("keeps an open row that the other region calls retired", async () => {

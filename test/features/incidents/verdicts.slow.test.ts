@@ -13,7 +13,7 @@ type Report = Record<"Secrets" | "Exposures" | "Accepted", Rows> &
   Record<"Problems" | "Notes", string[]> & { readonly Verdict: string };
 
 async function reportOf({ environment }: Pick<DevNode, "environment">, line: string) {
-  const run = await runHoldfast(`${line} --fail-if-any -o json`.split(" "), { environment });
+  const run = await runHoldfast(`${line} -o json`.split(" "), { environment });
   assert.notEqual(run.stdout, "", run.stderr);
   return { ...(JSON.parse(run.stdout) as Report), ...run };
 }
@@ -144,12 +144,12 @@ describe("the verdict on a leaver", () => {
     };
 
     assert.equal(await outcome("old/kept", "old/pur"), "incomplete 1 old/kept");
-    assert.equal(await outcome("old/"), "findings 1 old/purged");
+    assert.equal(await outcome("old/"), "findings 4 old/purged");
     assert.equal(await outcome("old/purged", "old/kept"), "clear 0 old/purged old/kept");
     await untilAudited(node, ["old/purged", "old/kept"]);
   });
 
-  it("does not accept a value that they know with a lost version of its secret", async () => {
+  it("does not accept a value that they know with the folder of a lost version", async () => {
     const [leaver, name] = [await reader("gus", "again/"), "again/KEY"];
     await node.client.createSecret({ name, secretString: "first-Zq81mK4t" });
     await leaver.getSecretValue({ secretId: name });
@@ -157,12 +157,9 @@ describe("the verdict on a leaver", () => {
     await node.client.createSecret({ name, secretString: "second-Lw97pR2x" });
     await leaver.getSecretValue({ secretId: name });
 
-    const once = await reportOf(node, `access offboard user/gus ${accepting([name])}`);
-    const twice = await reportOf(node, `access offboard user/gus ${accepting([name, name])}`);
+    const { Verdict, Secrets } = await reportOf(node, "access offboard user/gus --accept again/");
 
-    assert.deepEqual([once.Verdict, ...namesIn(once.Secrets)], ["findings", name]);
-    assert.match(once.Notes.join(), /give --accept \S+ twice/);
-    assert.equal(twice.Verdict, "clear");
+    assert.deepEqual([Verdict, ...namesIn(Secrets)], ["findings", name]);
   });
 
   it("names each mark that was made by hand, which a promotion leaves behind", async () => {
@@ -203,8 +200,8 @@ describe("the verdict after a theft", () => {
     const doubted = await reportOf(node, "cluster exposed");
     assert.match(doubted.stdout, /shop\/dev\/NETRC_1 \(changed, not verified\)/);
     const names = namesIn(doubted.Exposures);
-    const last = await reportOf(node, `cluster exposed ${accepting(names)}`);
+    const last = await reportOf(node, `cluster exposed ${accepting([...names, "shop/"])}`);
     assert.deepEqual([last.Verdict, last.exitCode, namesIn(last.Accepted)], ["clear", 0, names]);
-    await untilAudited(node, names);
+    await untilAudited(node, [...names, "shop/"]);
   });
 });

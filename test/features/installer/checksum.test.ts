@@ -24,7 +24,7 @@ async function install(download: string) {
   }
   const template = readFileSync(join(packageFolder(), "src/features/installer/install.sh"), "utf8");
   const file = { platform: "linux-x64", checksum: hash("sha256", offered), name: "holdfast-x64" };
-  const files = [{ ...file, path: "", bytes: offered.length }];
+  const files = [{ ...file, bytes: offered.length }];
   const { status, stderr } = spawnSync("sh", ["-s", "--", "--prefix", "local"], {
     input: fillScript(template, { version, server: "https://127.0.0.1", grpcPort: 1, files }),
     cwd: home.path,

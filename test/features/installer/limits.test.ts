@@ -1,7 +1,7 @@
 // The limits of the installer's routes, each made small, on a plain HTTP server.
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { truncateSync, writeFileSync } from "node:fs";
+import { createReadStream, truncateSync, writeFileSync } from "node:fs";
 import { createServer, get, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -19,15 +19,16 @@ const starved = { bytes: { capacity: 1, perSecond: bytes } };
 
 async function serve(limits: Partial<typeof installerLimits>) {
   const folder = await temporaryFolder();
+  const path = join(folder.path, "file");
   const file = {
     platform: "",
     name: "file",
-    path: join(folder.path, "file"),
+    open: () => createReadStream(path, { highWaterMark: 128 * 1024 }),
     checksum: "1",
     bytes,
   };
-  writeFileSync(file.path, "");
-  truncateSync(file.path, bytes);
+  writeFileSync(path, "");
+  truncateSync(path, bytes);
   const time = { nowMs: 0, stepMs: 0 };
   const hits: LimitName[] = [];
   const routes = new InstallerRoutes({

@@ -127,6 +127,38 @@ describe("the installer's script", () => {
     assert.equal(status, 0, String(stdout));
   });
 
+  it("installs into a prefix without HOME, and says how to sign in", async () => {
+    delete env["HOME"];
+
+    assert.match(await install("--prefix tools-here"), /holdfast login https:.* --ca-file /);
+    assert.ok(existsSync(at("tools-here/bin/holdfast")));
+    addTool("id", "echo 1000");
+    assert.match((await tryInstall()).stderr, /HOME is not set\. .*--prefix/);
+  });
+
+  it("installs into a prefix although the home cannot be written", async () => {
+    env["HOME"] = at("ca.pem");
+
+    assert.match(await install("--prefix tools-here"), /holdfast login https:/);
+    assert.ok(existsSync(at("tools-here/bin/holdfast")));
+  });
+
+  it("lets every user run the command, also under a strict umask", async () => {
+    const piped = `curl -fsSL --cacert ca.pem ${node.origin}/install.sh | sh -s -- --prefix shared`;
+
+    await run(`umask 077; ${piped}`);
+
+    assert.ok(existsSync(at("shared/bin/holdfast")));
+    assert.equal((await run("find shared ! -type l ! -perm -055")).stdout, "");
+  });
+
+  it("names the package for libatomic, which Node.js needs too", async () => {
+    const script = "#!/bin/sh\necho 'libatomic.so.1: cannot open shared object file'; exit 127\n";
+    writeFileSync(join(folder.path, `holdfast-${version}-linux-x64`), script);
+
+    assert.match((await tryInstall()).stderr, /apt-get install libatomic1/);
+  });
+
   it("does nothing if it is cut at any byte", async () => {
     const script = (await node.get("/install.sh")).body.trimEnd();
     writeFileSync(at("script"), script);

@@ -58,15 +58,52 @@ describe("the logins of a holder whose access ends", () => {
     await postgres[Symbol.asyncDispose]();
   });
 
-  it("are named by the renewal of a service token, with the command that ends them", async () => {
-    const { token = "" } = await node.client.createServiceToken({ prefix: "app/", name: "job" });
-    const login = await commandsIn({ ...node.environment, HOLDFAST_TOKEN: token }).login();
+  const withToken = ({ token = "" }) => commandsIn({ ...node.environment, HOLDFAST_TOKEN: token });
 
-    const said = await node.says(0, "token renew job -e app/ --overlap 0s");
+  it("go on after renewals with an overlap, and end with one that has none", async () => {
+    const job = { prefix: "app/", name: "job" };
+    const login = await withToken(await node.client.createServiceToken(job)).login();
+    await node.says(0, "token renew job -e app/ --overlap 1m");
+    clock.advance(61_000);
+    await node.says(0, "token renew job -e app/ --overlap 1m");
+    await reviewed();
+    await works(login);
 
-    await node.says(0, /holdfast (lease revoke .*)/.exec(said)?.[1] ?? assert.fail(said));
+    await node.says(0, "token renew job -e app/ --overlap 0s");
+
     await dropped(login);
   });
+
+  for (const verb of ["delete", "disable"]) {
+    it(`end by access token ${verb}, unless they were read with another token`, async () => {
+      await node.says(0, "access grant user/dana read app/");
+      const leaked = await node.client.createToken({ principal: "user/dana" });
+      const [login, kept] = [await withToken(leaked).login(), await dana.login()];
+
+      await node.says(0, `access token ${verb} user/dana ${leaked.tokenId}`);
+
+      await dropped(login);
+      await works(kept);
+      assert.deepEqual(await dana.login(), kept);
+    });
+  }
+
+  for (const line of ["access token delete user/dana ID", "access end-sessions role/on-call"]) {
+    it(`end with the role session that read them, by ${line}`, async () => {
+      const trustPolicy = trusting("arn:aws:iam::000000000000:user/dana");
+      await node.client.createPrincipal({ principal: "role/on-call", trustPolicy });
+      await node.says(0, "access grant role/on-call read app/");
+      const leaked = await node.client.createToken({ principal: "user/dana" });
+      const { Token: token } = JSON.parse(
+        await withToken(leaked).says(0, "access assume-role on-call -o json"),
+      ) as { Token: string };
+      const login = await withToken({ token }).login();
+
+      await node.says(0, line.replace("ID", String(leaked.tokenId)));
+
+      await dropped(login);
+    });
+  }
 
   it("are reported when the role that they came through no longer trusts the holder", async () => {
     const [principal, user] = ["role/on-call", "arn:aws:iam::000000000000:user/"];
@@ -156,7 +193,7 @@ describe("the logins of a holder whose access ends", () => {
     const login = await dana.login();
     assert.ok(secondsLeft(login) > 3 * 3_600);
 
-    await node.says(0, "access revoke user/dana *");
+    await node.client.deleteGrant({ holder: "user/dana", prefix: "*" });
     await reviewed();
     await works(login);
 
@@ -169,7 +206,7 @@ describe("the logins of a holder whose access ends", () => {
     await node.says(0, "access grant user/dana read app/ --for 10m");
     const login = await dana.login();
     assert.ok(secondsLeft(login) > 3 * 3_600);
-    await node.says(0, "access revoke user/dana app/");
+    await node.says(1, "access revoke user/dana app/");
     await reviewed();
     assert.doesNotMatch(await node.says(0, "lease list"), /no longer/);
 
@@ -214,7 +251,7 @@ describe("the logins of a holder whose access ends", () => {
     await node.says(0, "access grant user/dana read app/");
     const login = await dana.login();
     const secrets = async () => {
-      const report = await node.says(0, "access offboard user/dana --dry-run -o json");
+      const report = await node.checked("access offboard user/dana --dry-run -o json");
       return (JSON.parse(report) as { Secrets: Record<string, string>[] }).Secrets;
     };
 

@@ -34,7 +34,7 @@ describe("a revocation", () => {
     assert.deepEqual(await postgres.users(), [kept.username]);
   });
 
-  it("holds in the next primary region, which also follows the holders' grants", async function () {
+  it("holds in the next primary region, which also follows grants and credentials", async function () {
     const region = "eu-west-1";
     await using first = await leasingNode();
     await using second = await leasingNode({ region });
@@ -49,6 +49,8 @@ describe("a revocation", () => {
     for (const name of ["dana", "eli"]) await first.says(0, `access grant user/${name} read app/`);
     const [revoked, granted] = [await dana.login(), await eli.login()];
     await first.says(0, "lease revoke --principal user/dana");
+    const { token = "" } = await first.client.createServiceToken({ prefix: "app/", name: "job" });
+    const renewed = await commandsIn({ ...first.environment, HOLDFAST_TOKEN: token }).login();
     // Break-glass applies only in its region.
     const fay = await first.holder("fay");
     await first.says(
@@ -70,6 +72,13 @@ describe("a revocation", () => {
     const { HOLDFAST_TOKEN = "" } = first.environment;
     const next = commandsIn({ ...second.environment, HOLDFAST_TOKEN });
     await next.says(0, "lease update app/db");
+    assert.deepEqual(
+      new Set(await postgres.users()),
+      new Set([granted.username, renewed.username]),
+    );
+
+    await next.says(0, "token renew job -e app/ --overlap 0s");
+    await until("the token's user is dropped", async () => (await postgres.users()).length === 1);
     assert.deepEqual(await postgres.users(), [granted.username]);
 
     await next.says(0, "access revoke user/eli app/");
@@ -94,7 +103,7 @@ describe("a revocation", () => {
     assert.match(await node.says(0, "access revoke user/dana app/"), /sessions on the .* replicas/);
     await node.says(0, "access grant user/dana read app/");
     await dana.login();
-    assert.match(await node.says(0, "access offboard user/dana -o json"), replica);
+    assert.match(await node.checked("access offboard user/dana -o json"), replica);
     await standby.end();
   });
 

@@ -103,9 +103,9 @@ describe("the traces of a proposal", () => {
     const [own, other] = [await propose(jo, "left/", "A"), await propose(kim, "left/", "B")];
     const statusOf = async (id: typeof own) => (await node.client.getProposal(id)).proposal?.status;
 
-    assert.ok((await node.holdfast("access offboard user/jo --dry-run")).includes(own.proposalId));
+    assert.ok((await node.checked("access offboard user/jo --dry-run")).includes(own.proposalId));
     assert.equal(await statusOf(own), "pending");
-    await node.holdfast("access offboard user/jo");
+    await node.checked("access offboard user/jo");
 
     assert.deepEqual([await statusOf(own), await statusOf(other)], ["cancelled", "pending"]);
   });

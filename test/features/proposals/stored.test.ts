@@ -151,7 +151,7 @@ describe("a stored proposal", () => {
       services: shop.parts,
       caller: () => callerOf(shop.clock),
       later: timers.later,
-      onFatal: assert.ifError,
+      onJobError: assert.ifError,
     });
     for (const [days, left] of [
       [6, 3],

@@ -35,7 +35,7 @@ describe("whether a node serves for the active region", () => {
       ...service,
       services: { ...parts, sendToMember },
       later,
-      onFatal: assert.ifError,
+      onJobError: assert.ifError,
     };
     const activity = new ActiveRegion(job, (await region.pushParts()).wire, 2_000);
     const stateAfter = async (ms: number): Promise<string> => {

@@ -1,5 +1,6 @@
 // The one check that keeps a region below feature level 19 from exchanging anything with this one.
 import assert from "node:assert/strict";
+import { ownFeatureLevel } from "../../../src/core/machine/feature-level.ts";
 import { beforeEach, describe, it } from "mocha";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
@@ -113,7 +114,7 @@ describe("a linked region that is too old", () => {
       await regions.settle();
 
       assert.deepEqual(await regions.replicas(), ["db", "new"]);
-      assert.equal(america.known(to)?.featureLevel, 19);
+      assert.equal(america.known(to)?.featureLevel, ownFeatureLevel);
     });
   });
 
@@ -196,7 +197,7 @@ for (const standby of [false, true]) {
 
       upgrade(fleet);
       await join();
-      assert.equal(inviter.known(to)?.featureLevel, 19);
+      assert.equal(inviter.known(to)?.featureLevel, ownFeatureLevel);
     });
 
     it("is refused if that region invites, and the token works after its upgrade", async () => {
@@ -207,7 +208,7 @@ for (const standby of [false, true]) {
 
       upgrade(fleet);
       await join();
-      assert.equal(joiner.known(from)?.featureLevel, 19);
+      assert.equal(joiner.known(from)?.featureLevel, ownFeatureLevel);
     });
   });
 }

@@ -55,7 +55,7 @@ export class PlayDeletions {
       later: timers.later,
       isTimeConfirmed: region.time.isConfirmed,
       onTimeGap: () => undefined,
-      onFatal: (error) => errors.push(error),
+      onJobError: (error) => errors.push(error),
     });
     await timers.run();
     await upkeep.close();

@@ -78,7 +78,7 @@ export class PlayRotation {
       },
       onEvent: () => undefined,
       onInternalError: (error) => errors.push(error),
-      onFatal: (error) => errors.push(error),
+      onJobError: (error) => errors.push(error),
     });
     upkeep.poll();
     for (let waits = 0; due.size > 0; waits += 1) {

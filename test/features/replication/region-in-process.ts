@@ -98,6 +98,8 @@ class QuietLinks extends RegionLinks {
 }
 
 export class RegionInProcess {
+  /** A test that expects unexpected errors of jobs sets this. Otherwise they are thrown. */
+  jobErrors: unknown[] | undefined;
   readonly name: string;
   readonly life: number;
   readonly group: SoloRaftGroup;
@@ -160,10 +162,11 @@ export class RegionInProcess {
         fleet.ask(name, region, { call, request, clusterId: expected }),
     });
     const later = () => () => undefined;
-    const onFatal = (error: unknown): void => {
-      throw error;
+    const onJobError = (error: unknown): void => {
+      if (this.jobErrors === undefined) throw error;
+      this.jobErrors.push(error);
     };
-    const job = { later, onFatal };
+    const job = { later, onJobError };
     this.fetchLatest = createFetchLatest({ service, wire: this.#wire });
     this.links = new QuietLinks({
       service,
@@ -204,7 +207,7 @@ export class RegionInProcess {
       leaseChecks,
       this.encryption.checks,
       createCoreChecks(),
-      caChecks,
+      caChecks(() => Promise.resolve([])),
       shippingChecks,
       rotationChecks(this),
       webhookChecks,
@@ -215,7 +218,7 @@ export class RegionInProcess {
     );
     const syncs = new SyncScheduler({
       ...service,
-      onFatal,
+      onJobError,
       later: fleet.later,
       send: (request) => fleet.sendOutside(this, request),
     });

@@ -11,6 +11,7 @@ const usual: NodeReport = {
   isAuditWritable: true,
   auditShipping: [],
   nextStart: { restart: [], certificates: [], unsealing: [] },
+  keyStorage: [],
   consoleUrl: "",
   certificates: [],
   hostNames: [],

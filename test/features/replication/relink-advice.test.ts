@@ -64,7 +64,7 @@ describe("the way to link a region again", () => {
         service: rebuilt.service,
         wire: { ask: ({ region }, call, request) => fleet.ask(from, region, { call, request }) },
         fetchLatest: rebuilt.fetchLatest,
-        onFatal: assert.ifError,
+        onJobError: assert.ifError,
       });
       const compareUntil = (count: number) =>
         until(`${count} replicas are stranded`, () => {

@@ -169,7 +169,7 @@ describe("a secret that has a replica only by a rule", () => {
       services: america.parts,
       caller: america.service.caller,
       later: timers.later,
-      onFatal: assert.ifError,
+      onJobError: assert.ifError,
     }).poll();
 
     regions.fleet.clock.advance(7 * dayMs);

@@ -247,7 +247,7 @@ describe("a secret whose primary is restored to before its takeover, beside a th
       service,
       wire,
       fetchLatest,
-      onFatal: assert.ifError,
+      onJobError: assert.ifError,
     });
 
     comparison.beginIfDue(america.known(europe.name) ?? assert.fail("the regions are linked"));

@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { epochMs } from "../../../src/base/ids.ts";
+import { definitionTag } from "../../../src/contract/environment-definition.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
-import { from, ProtectedFleet } from "./protected-fleet.ts";
+import { from, outcomeOf, ProtectedFleet } from "./protected-fleet.ts";
 
 const deploy = { prefix: "shop/prod/", name: "deploy" };
 
@@ -34,4 +35,32 @@ describe("a service token in a standby", () => {
       });
     }
   }
+});
+
+describe("a service token in a region that does not manage identities", () => {
+  it("keeps its environment from being deleted until it is revoked", async () => {
+    regions = await ProtectedFleet.open();
+    const { america, europe } = regions;
+    const secretId = "local/dev/.environment";
+    const token = { prefix: "local/dev/", name: "deploy" };
+    await america.call("CreateServiceToken", token);
+    await regions.settle();
+    const tags = [{ key: definitionTag, value: "true" }];
+    const clientRequestToken = crypto.randomUUID();
+    await europe.call("CreateSecret", {
+      name: secretId,
+      secretString: "{}",
+      tags,
+      clientRequestToken,
+    });
+
+    assert.equal(
+      await outcomeOf(europe.call("DeleteSecret", { secretId })),
+      "service_tokens_elsewhere",
+    );
+
+    await america.call("RevokeServiceToken", token);
+    await regions.settle();
+    await europe.call("DeleteSecret", { secretId });
+  });
 });

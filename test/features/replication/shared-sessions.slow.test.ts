@@ -117,6 +117,10 @@ describe("a role session of regions that share identities", () => {
       podSession,
       () => america.call("EndSessions", { principal: provider, subject: "pod" }),
     ],
+    "the credential that started it": [
+      aliceSession,
+      () => america.call("DeleteToken", { principal: "user/alice", tokenId: alice.credential }),
+    ],
     "the user who started it": [
       aliceSession,
       () => america.call("UpdatePrincipal", { principal: "user/alice", disabled: true }),

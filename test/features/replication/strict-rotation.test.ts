@@ -53,7 +53,7 @@ function upkeepIn(region: RegionInProcess, rotates: RotationFunction): RotationS
     later: (ms, callback) => later(ms / 20, callback),
     onEvent: () => undefined,
     onInternalError: note,
-    onFatal: note,
+    onJobError: note,
   });
 }
 

@@ -90,7 +90,7 @@ describe("the trails of two regions", () => {
             : fleet.ask("us-east-1", to.region, { call, request }),
       },
       later: timers.later,
-      onFatal: (error) => {
+      onJobError: (error) => {
         throw error;
       },
     });

@@ -40,7 +40,7 @@ describe("a secret whose recovery window ends before its former copy has heard",
       services: home.parts,
       caller: home.service.caller,
       later: timers.later,
-      onFatal: (error) => {
+      onJobError: (error) => {
         throw error;
       },
     }).poll();

@@ -38,9 +38,8 @@ describe("retiring an application", () => {
       await lead.typed("setup APP-2 --like APP --yes"),
       /Not copied: .*tokens and webhooks/,
     );
-    assert.match(await lead.typed("copy APP/ APP-2/ --dry-run"), /APP\/prod\/PORT.*--with-tags/);
 
-    const output = await lead.typed("copy APP/ APP-2/ --with-tags --yes");
+    const output = await lead.typed("copy APP/ APP-2/ --yes --override-protection");
 
     assert.doesNotMatch(output, /--with-tags|--share|access grant/);
     assert.match(output, /should refer to APP-2\/prod\/PORT/);

@@ -37,8 +37,8 @@ describe("retiring an application that has a standby", () => {
   /** Returns the sentences about what remains. */
   async function retireIn(region: RegionInProcess): Promise<string> {
     const send = sendTo(region);
-    const plan = await planRetirement(send, "shop/");
-    const { left, gaps } = await retire(send, plan, { overrideProtection: false });
+    const plan = await planRetirement(send, { folder: "shop/" });
+    const { left, gaps } = await retire(send, plan);
     return describeLeft(left, gaps).join("\n");
   }
 
@@ -68,6 +68,18 @@ describe("retiring an application that has a standby", () => {
     assert.deepEqual((await regions.america.call("ListGrants", {})).grants, []);
   });
 
+  it("removes a shared webhook from both regions", async () => {
+    const request = { name: "shop/alerts", url: "https://127.0.0.1:9/", secretPrefixes: ["shop/"] };
+    await regions.america.call("CreateWebhook", request);
+    await regions.settle();
+    assert.equal((await regions.europe.call("ListWebhooks", {})).webhooks?.length, 1);
+
+    assert.equal(await retireIn(regions.america), "");
+    await regions.settle();
+
+    assert.deepEqual((await regions.europe.call("ListWebhooks", {})).webhooks, []);
+  });
+
   it("keeps the lead's grant while a replication rule names the folder", async () => {
     await regions.protect({ prefix: "shop/" });
 
@@ -81,7 +93,7 @@ describe("retiring an application that has a standby", () => {
       await retireIn(regions.america),
       /You keep it[^]*eu-west-1 was not checked.*no route.*when it is back.*region forget eu-west-1/,
     );
-    const plan = await planRetirement(sendTo(regions.america), "shop/");
+    const plan = await planRetirement(sendTo(regions.america), { folder: "shop/" });
     assert.equal(describeLastRead({}, plan), "no recorded read in the regions that were checked");
   });
 

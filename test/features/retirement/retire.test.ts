@@ -84,7 +84,10 @@ describe("retiring an application", () => {
 
   it("shows its plan, wants the name, and prints the way back", async () => {
     await node.client.getSecretValue({ secretId: `${app}/prod/` });
-    assert.match(await lead.typed("retire APP --dry-run"), /APP\/prod\/ \(last read on 20/);
+    assert.match(
+      await lead.typed("retire APP --dry-run --override-protection"),
+      /APP\/prod\/ \(last read on 20/,
+    );
     assert.equal((await lead.here("retire APP", "y\n")).exitCode, 2);
     assert.ok(await isUntouched());
 
@@ -135,11 +138,11 @@ describe("retiring an application", () => {
     await fails(
       lead,
       "retire APP --yes",
-      /^Nothing was changed.*APP\/prod\/.*--override-protection/m,
+      /^Nothing was changed.*APP\/prod\/.*\n.*--override-protection/m,
     );
     assert.ok(await isUntouched());
     await lead.typed("retire APP", `${app}/prod\n`);
-    assert.match(await admin.typed("env create APP/prod/"), /was protected .*--no-protect/);
+    assert.match(await admin.typed("retire APP"), /Nothing belongs to APP\//);
   });
 
   for (const [how, definition] of Object.entries({
@@ -152,9 +155,9 @@ describe("retiring an application", () => {
       await fails(
         admin,
         "retire APP --yes",
-        new RegExp(`APP-other/ ${how} APP/prod/.*First .*env update`),
+        new RegExp(`APP-other/ ${how} APP/prod/.*until you .*env update`),
       );
-      assert.doesNotMatch(await fails(lead, "retire APP --yes", /may not see/), /other/);
+      assert.doesNotMatch(await fails(lead, "retire APP --yes", /may not see/), /APP-other/);
       assert.ok(await isUntouched());
     });
   }
@@ -176,7 +179,11 @@ describe("retiring an application", () => {
 
     const output = await fails(lead, "retire APP --yes", /policy that you may not see/);
     assert.doesNotMatch(output, /robot/);
-    await fails(lead, "retire APP --dry-run", /own on APP\/ to user\/lead-APP: You keep it/);
+    await fails(
+      lead,
+      "retire APP --dry-run --override-protection",
+      /own on APP\/ to user\/lead-APP: You keep it/,
+    );
     const advice = await fails(admin, "retire APP --yes", /policy p of user\/robot-APP/);
     await admin.typed(/"holdfast (access policy delete .*?)"/.exec(advice)?.[1] ?? advice);
 
@@ -208,13 +215,12 @@ describe("retiring an application", () => {
     const methods = node.client as unknown as Record<string, (request: object) => Promise<never>>;
     const send: Send = (operation, request) =>
       methods[operation.replace(/^./, (first) => first.toLowerCase())]?.(request) ?? assert.fail();
-    const shown = await planRetirement(send, `${app}/`);
+    const shown = await planRetirement(send, { folder: `${app}/` });
     await admin.store({ "prod/NEW": "new" });
-    const options = { overrideProtection: false };
 
-    await assert.rejects(retire(send, shown, options), /secret .*NEW is new/);
+    await assert.rejects(retire(send, shown), /secret .*NEW is new/);
     await storeAll(node.client, { [`${app}-late/.environment`]: { include: [`${app}/prod/`] } });
-    await assert.rejects(retire(send, shown, options), /is still needed/);
+    await assert.rejects(retire(send, shown), /is still needed/);
   });
 
   it("lets only an owner of its readers' folder give up a share", async () => {
@@ -229,20 +235,93 @@ describe("retiring an application", () => {
     await lead.typed("access revoke readers/APP/prod/ common/");
   });
 
-  describe("that was only deleted", () => {
+  it("keeps an owner from closing the audit records of a running application", async () => {
+    await assert.rejects(node.client.finishRetirement({ folder: `${app}/` }), {
+      code: "retirement_unfinished",
+    });
+  });
+
+  it("leaves a retired environment to the owner of its application", async () => {
+    const output = await lead.typed("retire APP/prod/ --yes");
+
+    assert.match(await lead.typed("audit search --secret APP/prod/KEY"), /CreateSecret/);
+    await lead.typed(`${/holdfast (restore .*)/.exec(output)?.[1]} --yes`);
+    assert.ok(await isUntouched());
+  });
+
+  describe("whose name has a later owner", () => {
+    let later: Workspace;
+    let undo: string;
+
     beforeEach(async () => {
-      await lead.typed("token create vendor -e APP/prod/");
-      await member("former", "read", `${app}/prod/`);
-      await lead.typed("env delete APP/prod/ --yes");
+      await storeAll(node.client, { [`${app}/prod/UNSET`]: "unset", [`${app}/prod/GONE`]: "gone" });
+      const reader = await member("reader", "read", `${app}/prod/`);
+      await reader.typed("get -e APP/prod/ KEY");
+      await node.client.deleteSecret({ secretId: `${app}/prod/UNSET` });
+      const gone = { secretId: `${app}/prod/GONE`, forceDeleteWithoutRecovery: true };
+      await node.client.deleteSecret(gone);
+      undo = String(/holdfast (restore .*)/.exec(await lead.typed("retire APP --yes"))?.[1]);
+      later = await member("later", "own", `${app}/`);
     });
 
-    it("makes a new environment name its tokens, grants and deleted secrets, and ask", async () => {
-      const { exitCode, output } = await lead.here("env create APP/prod/", "no\n");
+    it("gives that owner no deleted secret, but an administrator all", async () => {
+      for (const action of ["restore", "history", "versions", "show"]) {
+        await fails(later, `secret ${action} APP/prod/KEY`, /only an administrator/);
+      }
+      await fails(later, "secret restore APP/prod/UNSET", /only an administrator/);
+      await later.here(`${undo} --yes`);
+      for (const line of ["history -e APP/prod/", "export -e APP/prod/ --at 1s", "secret list"]) {
+        assert.doesNotMatch((await later.here(line)).output, /KEY|UNSET|GONE|lead-APP/, line);
+      }
+      await fails(later, "retire APP --purge --yes", /Ask an administrator/);
+      await fails(admin, "secret get APP/prod/KEY", /marked for deletion/);
 
-      assert.notEqual(exitCode, 0);
-      assert.match(output, /service token vendor already has access to APP\/prod\//);
+      await admin.typed(`${undo} --yes`);
+      assert.match(await later.typed("get -e APP/prod/ KEY"), /^key/);
+    });
+
+    it("lets no new value bring the old ones back, and says how to free the names", async () => {
+      for (const who of [later, admin]) {
+        for (const line of ["set -e APP/prod/ KEY=new --yes", "env create APP/prod/ --yes"]) {
+          await fails(who, line, /an administrator runs "holdfast retire APP\/ --purge"/);
+        }
+      }
+
+      await admin.typed("retire APP --purge --yes");
+      await later.typed("set -e APP/prod/ KEY=new --yes");
+      const secretId = `${app}/prod/KEY`;
+      const { versions } = await node.client.listSecretVersionIds({ secretId });
+      assert.equal(versions.length, 1);
+    });
+
+    it("shows that owner nothing of the earlier owner and readers", async () => {
+      await admin.typed("retire APP --purge --yes");
+      await later.typed("set -e APP/prod/ KEY=new --yes");
+      await later.typed("get -e APP/prod/ KEY");
+
+      for (const line of ["audit search --secret APP/", "secret readers APP/prod/KEY"]) {
+        const { output } = await later.here(line);
+        assert.match(output, /later-APP/, line);
+        assert.doesNotMatch(output, /reader-APP/, line);
+        assert.match((await admin.here(line)).output, /reader-APP/, line);
+      }
+      assert.doesNotMatch(await later.typed("history -e APP/prod/"), /GONE|UNSET|lead-APP/);
+    });
+  });
+
+  describe("that was only deleted", () => {
+    beforeEach(async () => {
+      await member("former", "read", `${app}/prod/`);
+      await lead.typed("env delete APP/prod/ --yes --force");
+      await lead.typed("token create vendor -e APP/prod/");
+    });
+
+    it("makes a new environment name its tokens, grants and deleted secrets", async () => {
+      const output = await lead.typed("env create APP/prod/");
+
+      assert.match(output, /APP\/prod\/ already has service tokens: vendor/);
       assert.match(output, /APP\/prod\/ already has grants: read to user\/former-APP\./);
-      assert.match(output, /APP\/prod\/ has deleted secrets.*secret delete SECRET --force/);
+      assert.match(output, /APP\/prod\/ has deleted secrets/);
       assert.doesNotMatch(output, /was protected/);
       assert.doesNotMatch(output, /lead-APP/);
     });
@@ -252,7 +331,7 @@ describe("retiring an application", () => {
 
       const output = await developer.typed("env create APP/prod/");
 
-      assert.match(output, /APP\/prod\/ is already open to 1 service token/);
+      assert.match(output, /APP\/prod\/ already has service tokens: 1 that you may not see/);
       assert.match(output, /APP\/ already has grants: 1 that you may not see/);
       assert.doesNotMatch(output, /vendor|former/);
     });

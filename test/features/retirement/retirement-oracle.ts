@@ -250,6 +250,7 @@ export const builders: Record<StateKind, string | ((app: Application) => Promise
       app.syncUsers.push(principal);
     });
   },
+  webhookStates: "It ends with its webhook. For a standby's own webhook, see regions.test.ts.",
   syncStates: "It ends with its sync.",
   rules: "It needs a second region. See regions.test.ts.",
   leases: "It needs a database. See leased.slow.test.ts.",
@@ -283,8 +284,8 @@ async function retireInSteps(app: Application): Promise<number> {
   };
   for (let stops = 0; stops < 100; stops += 1) {
     try {
-      const plan = await planRetirement(send, app.folder);
-      await retire(send, plan, { overrideProtection: true });
+      const plan = await planRetirement(send, { folder: app.folder });
+      await retire(send, plan);
       return stops;
     } catch (error) {
       // The last write ends the lead's own grant.
@@ -302,6 +303,7 @@ async function retireAsLead(app: Application): Promise<string> {
 }
 
 async function checkNewApplication(app: Application, wider: HoldfastClient): Promise<void> {
+  await app.space.typed("retire APP --purge --yes");
   for (const stage of stages) {
     await app.space.typed(`env create APP/${stage} --yes`);
     await app.space.typed(`set -e APP/${stage} KEY=new --yes`);

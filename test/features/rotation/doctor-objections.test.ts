@@ -67,6 +67,7 @@ const causes: Record<ObjectionCode, (() => Promise<Login>) | string> = {
   unusable_address: () => atTarget(pooled, "unusable_address"),
   redis_persistence: () => atTarget(redis, "redis_persistence"),
   redis_sentinel: () => atTarget(redis, "redis_sentinel"),
+  stopped_sync: "syncs",
   lost_fields: () => scheduled({ [secretId]: JSON.stringify({ token: password }) }),
   owner_denied: async () => {
     const login = await scheduled({}, { hidden: "other/" });

@@ -73,7 +73,7 @@ function filesThatCall(operation: string): string[] {
 }
 
 function answer(operation: string, { secretId }: Asked): Promise<object> {
-  if (operation === "CheckPermissions") return Promise.resolve({ allowed: [true] });
+  if (operation === "CheckPermissions") return Promise.resolve({ allowed: [true, true] });
   if (operation !== "CheckRotation") return Promise.resolve({});
   const finding = { verdict: "fails", sentence: "It objects.", objection: { code: secretId } };
   return Promise.resolve({ findings: [finding] });
@@ -113,19 +113,18 @@ describe("the ways to start a rotation", () => {
         assert.equal(wasSent(operation), false);
       });
 
-      it(`include ${command}, which only warns with --yes`, async () => {
-        const { exitCode, stderr } = await onTerminal(`${command} copy --yes`, []);
+      it(`include ${command}, which --force lets go on`, async () => {
+        const { exitCode, stderr } = await onTerminal(`${command} copy --force`, []);
 
-        assert.equal(exitCode, 0);
-        assert.match(stderr, /Warning: It objects/);
+        assert.equal(exitCode, 0, stderr);
         assert.equal(wasSent(operation), true);
       });
 
-      it(`include ${command}, which only warns a script`, async () => {
-        const { stderr } = await bench.holdfast(`${command} copy`);
+      it(`include ${command}, which stops a script`, async () => {
+        const { stderr } = await bench.holdfast(`${command} copy --yes`);
 
-        assert.match(stderr, /Warning: It objects/);
-        assert.equal(wasSent(operation), true);
+        assert.match(stderr, /It objects[^]*--force/);
+        assert.equal(wasSent(operation), false);
       });
     }
   }

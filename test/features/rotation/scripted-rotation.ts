@@ -117,7 +117,7 @@ export class RotatingNode {
       jobs: this.#jobs,
       onEvent: (event) => this.events.push(event),
       onInternalError: (error) => this.internal.push(error),
-      onFatal: (error) => this.fatal.push(error),
+      onJobError: (error) => this.fatal.push(error),
     });
   }
 

@@ -122,14 +122,14 @@ describe("the scanner", () => {
     );
   });
 
-  it("finds nested fields of 12 bytes or more, and no keys", () => {
+  it("finds nested fields of 6 bytes or more, and no keys", () => {
     const scanner = scannerOf(
-      '{"a-rather-long-key":"eleven-byte","list":[{"pin":12345678901234567890},"twelve-bytes"]}',
+      '{"a-rather-long-key":"5byte","list":[{"pin":12345678901234567890},"6bytes"]}',
     );
-    assert.deepEqual(
-      found(scanner, "a-rather-long-key eleven-byte\n12345678901234567890\ntwelve-bytes"),
-      ["2 s0 L field pin", "3 s0 L field list"],
-    );
+    assert.deepEqual(found(scanner, "a-rather-long-key 5byte\n12345678901234567890\n6bytes"), [
+      "2 s0 L field pin",
+      "3 s0 L field list",
+    ]);
   });
 
   it("finds the fields of JSON that begins with a byte order mark", () => {

@@ -199,7 +199,7 @@ describe("the upkeep of a node's data", () => {
       },
       caller: (options) => nodeCaller(parts, nodeId("n1"), options),
       later: timers.later,
-      onFatal: (error) => {
+      onJobError: (error) => {
         throw error;
       },
     });

@@ -131,7 +131,7 @@ describe("single sign-on", () => {
       assert.equal(await reads(session), expected);
       if (session.startsWith("sso_")) return;
 
-      const report = await node.holdfast(`access offboard ${who} -o text`);
+      const report = await node.checked(`access offboard ${who} -o text`);
 
       assert.match(report, /^(own|staff)\/key\t/m);
       assert.equal((await run("secret list", session)).exitCode, 1);
@@ -225,7 +225,7 @@ describe("single sign-on", () => {
     using service = new HoldfastClient({ ...optionsFromEnvironment(node.environment), token });
     const session = await service.assumeRole({ role: "role/reader", sessionName: "kept" });
     const commands = async () =>
-      (await node.holdfast("access offboard user/leaver -o text")).match(
+      (await node.checked("access offboard user/leaver -o text")).match(
         /(?<=holdfast )access [^&\n]*[^&\s]/g,
       ) ?? [];
 
@@ -252,7 +252,7 @@ describe("single sign-on", () => {
     );
 
     assert.match(
-      await node.holdfast("access offboard company:person/jo@example.com -o text"),
+      await node.checked("access offboard company:person/jo@example.com -o text"),
       /^own\/key\t/m,
     );
 

@@ -1,18 +1,15 @@
 // The sync commands against a node in its own process, with every destination on a loopback socket.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
-import { findFreePorts } from "../../../cluster/local/free-ports.ts";
 import { runHoldfast } from "../../cli/run-holdfast.ts";
 import { ownFleet, type FleetInUse } from "../../support/fleets.ts";
-import { requireProgram } from "../../support/private-server.ts";
 import { until } from "../../support/waiting.ts";
 import { WebhookReceiver } from "../../support/webhook-receiver.ts";
 import { searchFiles, searchText } from "../../system/leak-search.ts";
 import { describeGitHub, describeVercel } from "./stand-ins/descriptions.ts";
+import { startMoto } from "./moto.ts";
 import { GitHubStandIn } from "./stand-ins/github.ts";
 import { serve, type Served } from "./stand-ins/stand-in.ts";
 import { VercelStandIn } from "./stand-ins/vercel.ts";
@@ -162,10 +159,10 @@ describe("the sync commands", () => {
 
       it("stops a rename until the new name is left out too", async () => {
         const rename = `rename B C -e ${folder} --yes`;
-        assert.match(await fails(rename), /leaves out B but not C[^]*sync update copy/);
+        assert.match(await fails(rename), /would send C to[^]*sync update", with the new name/);
 
-        await type(`sync update ${named} --except B C --yes`);
-        await type(rename);
+        await type(`sync update ${named} --except B C --yes --force`);
+        await type(`${rename} --override-protection`);
 
         assert.match(await type(`sync run ${named}`), /is current/);
         assert.deepEqual(held(), { A: "later", FOREIGN: "theirs" });
@@ -186,7 +183,7 @@ describe("the sync commands", () => {
       });
 
       it("lists the copies that its deletion leaves", async () => {
-        assert.match(await type(`sync delete ${named} --yes`), /stay at \S+: A\. .*HOLDFAST_SYNC/);
+        assert.match(await type(`sync delete ${named} --yes`), /stay at \S+: A\. So does the/);
         assert.match(await type(`sync list -e ${folder}`), /no syncs/);
         assert.deepEqual(held(), { A: "later", FOREIGN: "theirs" });
       });
@@ -234,52 +231,15 @@ describe("the sync commands", () => {
 
     const run = await runHoldfast("rename KEY NEW -e common/ --yes".split(" "), { environment });
 
-    assert.match(run.stderr, /a sync that you may not see might copy only one of KEY and NEW/);
+    assert.match(run.stderr, /1 sync that you may not see might copy only one of a removed/);
     assert.equal(run.exitCode, 1);
     await type("sync delete copy -e hidden/prod/ --yes");
   });
 
   it("keeps a secret of moto current", async function () {
-    const folders = (process.env["PATH"] ?? "").split(delimiter);
-    const program = requireProgram(this, {
-      places: ["/opt/moto/bin", ...folders].map((each) => join(each, "moto_server")),
-      install: "micromamba create -y -p /opt/moto -c conda-forge moto",
-    });
-    const [port] = await findFreePorts(1);
-    const url = `http://127.0.0.1:${port}`;
-    const env = { ...process.env, AWS_EC2_METADATA_DISABLED: "true" };
-    const moto = spawn(program, ["-H", "127.0.0.1", "-p", String(port)], { stdio: "ignore", env });
-    const exited = once(moto, "exit");
-    const id = "AKIAOFTHETEST0000000";
-    const call = async (operation: string, fields: object) => {
-      const headers = {
-        "content-type": "application/x-amz-json-1.1",
-        "x-amz-target": `secretsmanager.${operation}`,
-        // Moto reads the region and the service from this header, and checks no signature.
-        authorization: `AWS4-HMAC-SHA256 Credential=${id}/20260101/${other}/secretsmanager/aws4_request, SignedHeaders=host, Signature=0`,
-      };
-      const body = JSON.stringify({ SecretId: "shop/prod", ...fields });
-      const response = await fetch(url, { method: "POST", headers, body });
-      return (await response.json()) as Record<string, string>;
-    };
-    // Moto forgets a moved label when a call names no stage, so these calls name one.
-    const VersionStage = "AWSCURRENT";
-    const get = () => call("GetSecretValue", { VersionStage });
-    const read = async () => (await get())["SecretString"] ?? "";
-    const edit = async (SecretString: string) => {
-      const RemoveFromVersionId = (await get())["VersionId"];
-      const put = await call("PutSecretValue", { SecretString, VersionStages: ["EDIT"] });
-      const move = { VersionStage, RemoveFromVersionId, MoveToVersionId: put["VersionId"] };
-      await call("UpdateSecretVersionStage", move);
-    };
-    try {
-      await until("moto responds", async () => (await read().catch(() => null)) !== null);
-      await type(`sync allow aws:123456789012 --url ${url}`);
-      await exerciseAws("moto/prod/", { url, credential: `${id} secret-of-the-test`, read, edit });
-    } finally {
-      moto.kill("SIGKILL");
-      await exited;
-    }
+    await using moto = await startMoto(this, other);
+    await type(`sync allow aws:123456789012 --url ${moto.url}`);
+    await exerciseAws("moto/prod/", moto);
   });
 
   it("keeps a secret of another Holdfast region current", async () => {

@@ -53,6 +53,41 @@ describe("a sync's destination", () => {
     await assertStopped(world, /already has D/);
   });
 
+  it("stops only its sync with a public key that cannot encrypt, until it has another", async () => {
+    const world = await started();
+    const { network } = world;
+    const json = { key_id: "1", key: Buffer.alloc(32).toString("base64") };
+    world.network = async (_sender, { url }, arrive) =>
+      url.pathname.endsWith("/public-key") ? { status: 200, json } : arrive();
+
+    await world.save({ "shop/prod/A": "a2" });
+    await world.pass();
+    await assertStopped(world, /^failing: GitHub's public key .* cannot encrypt/);
+
+    world.network = network;
+    await world.pass(60_000);
+    assert.equal(world.copies()["A"], "a2");
+  });
+
+  it("stops only its sync with a response that nobody has foreseen, and is retried", async () => {
+    const world = await started();
+    const { fleet, america } = world.regions;
+    const { sendOutside } = fleet;
+    america.jobErrors = [];
+    fleet.sendOutside = () => Promise.resolve(undefined as never);
+
+    await world.save({ "shop/prod/A": "a2" });
+    await world.pass(20_000);
+    await assertStopped(world, /^failing: It had an internal error, which the leader's log names/);
+    // The attempts come 2, 4 and 8 seconds after one another.
+    assert.equal(america.jobErrors.length, 4);
+
+    fleet.sendOutside = sendOutside;
+    await world.pass(60_000);
+    assert.equal(world.copies()["A"], "a2");
+    assert.equal((await world.describe()).state, "current");
+  });
+
   it("has an edit repaired and reported within an hour", async () => {
     const world = await started();
     world.standIn.edit("A", "edited");
@@ -316,7 +351,7 @@ describe("a sync's destination", () => {
     await world.save({ "shop/prod/A": "other" });
     await world.pass();
 
-    await assertStopped(world, /^failing: Its environment was permanently deleted/);
+    assert.deepEqual((await world.regions.america.call("ListSyncs", {})).syncs ?? [], []);
     assert.deepEqual(listWrites(world), []);
   });
 });

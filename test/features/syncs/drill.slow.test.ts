@@ -42,7 +42,7 @@ describe("a sync in a disaster", () => {
   async function start(name: string, line: string): Promise<Node> {
     const dataDir = join(folder.path, name);
     const place = ["--data-dir", dataDir, "--advertise", `127.0.0.1:${await fourFreePorts()}`];
-    const words = [holdfastProgram, "server", ...line.split(" "), ...place];
+    const words = [holdfastProgram, "server", ...line.split(" "), ...place, "--dev"];
     const server = new Server(spawn(process.execPath, words, { env: baseEnvironment }));
     servers.push(server);
     await server.ready();

@@ -6,12 +6,16 @@ import type { Principal } from "../../../src/core/access/principal.ts";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 import { keyReplacementId } from "../../../src/core/services/regions/revocation-records.ts";
+import { findHazards } from "../../../src/features/environments/shared/effect-hazards.ts";
 import { effectRows } from "../../../src/features/environments/shared/effect.ts";
+import { findPlanHazards } from "../../../src/features/syncs/shared/plan-hazards.ts";
 import { planCopy } from "../../../src/features/environments/shared/plan-copy.ts";
 import { listVisibleSyncs } from "../../../src/features/environments/shared/visible-syncs.ts";
 import { Inquiry } from "../../../src/features/incidents/shared/inquiry.ts";
 import { whoCan } from "../../../src/features/incidents/shared/questions.ts";
 import { theft } from "../../../src/features/incidents/shared/theft.ts";
+import { requireKeyring } from "../../../src/core/services/deps.ts";
+import { judgeRotation } from "../../../src/features/rotation/objections.ts";
 import { planRotation } from "../../../src/features/rotation/shared/rotation-setup.ts";
 import { readSources } from "../../../src/features/rotation/shared/surroundings.ts";
 import { callOn } from "../../core/services/access/known-user.ts";
@@ -20,7 +24,6 @@ import { clientOf } from "../replication/oracle/clients.ts";
 import { changesFor } from "../replication/play-environments.ts";
 import { allow, deny } from "../replication/protected-fleet.ts";
 import { standIns, SyncWorld, web } from "./sync-world.ts";
-import { describeLeftovers } from "../../../src/features/environments/shared/leftovers.ts";
 import { findActionEvents } from "../../../src/features/webhooks/action-events.ts";
 import { offboard } from "../../../src/features/incidents/shared/offboarding.ts";
 
@@ -48,9 +51,10 @@ describe("a sync in the reports of other features", () => {
     const changes = changesFor(world.regions.america, values);
     const { effect } = await as(caller).changeSecrets({ changes, dryRun: true, withEffect: true });
     assert.ok(effect);
-    return effectRows(effect, { own: [web.prefix] })
-      .map(({ text }) => text)
-      .filter((text) => text.includes("sync"));
+    return [
+      ...effectRows(effect, { own: [web.prefix] }).map(({ text }) => text),
+      ...findHazards(effect).map(({ message }) => message),
+    ].filter((text) => text.includes("sync"));
   }
 
   async function findState(accept?: readonly string[]) {
@@ -101,16 +105,19 @@ describe("a sync in the reports of other features", () => {
     ]);
   });
 
-  it("warns in that plan if a rename moves a variable into its selection", async () => {
+  it("is a hazard if a rename moves a variable into its selection", async () => {
     const rows = await planChange({ "shop/prod/PORT": undefined, "shop/prod/HTTP_PORT": "3000" });
-    assert.match(rows.join(), /the sync web will copy HTTP_PORT, although it leaves out/);
+    assert.match(
+      rows.join(),
+      /web of shop\/prod\/ would send HTTP_PORT to .*, although it leaves out/,
+    );
   });
 
-  it("warns in that plan if a rename moves a variable out of its selection", async () => {
+  it("is a hazard if a rename moves a variable out of its selection", async () => {
     await as().updateSync({ ...web, selection: { only: ["DB_URL"], except: [] } });
     const rows = await planChange({ "shop/prod/DB_URL": undefined, "shop/prod/URL": "1" });
     await as().updateSync({ ...web, selection: { only: [], except: ["PORT"] } });
-    assert.match(rows.join(), /the sync web will not copy URL/);
+    assert.match(rows.join(), /web of shop\/prod\/ .* would not copy URL/);
   });
 
   it("has its name in the plan of a change that locks it out", async () => {
@@ -135,13 +142,65 @@ describe("a sync in the reports of other features", () => {
     await as().resumeSync(web);
   });
 
+  it("is a hazard of a change that its destination would reject", async () => {
+    const findCodes = async (name: string, caller?: Principal) => {
+      const changes = changesFor(world.regions.america, { [name]: "1" });
+      const { effect } = await as(caller).changeSecrets({
+        changes,
+        dryRun: true,
+        withEffect: true,
+      });
+      return findHazards(effect).map(({ code }) => code);
+    };
+    const blind = await addUser("blind", "write", deny("holdfast:ListSyncs"));
+
+    assert.deepEqual(await findCodes("shop/prod/GITHUB_ID"), ["sync_stopped"]);
+    assert.deepEqual(await findCodes("shop/prod/GITHUB_ID", blind), ["sync_stopped"]);
+    assert.deepEqual(await findCodes("shop/prod/CLIENT_ID"), []);
+  });
+
+  it("is an objection to rotating what it copies, while it is paused", async () => {
+    const findCodes = async (secretId: string) => {
+      const region = world.regions.america;
+      const call = {
+        ...callOn({ parts: region.parts, clock: world.regions.fleet.clock }),
+        keyring: requireKeyring(region.parts.keys),
+      };
+      const login = region.group.view.secret(secretId) ?? assert.fail();
+      const subject = { call, login, waitsForAll: false };
+      const { findings } = await judgeRotation(subject, { functionArn: undefined });
+      return findings.flatMap(({ objection }) => objection?.code ?? []);
+    };
+    assert.deepEqual(await findCodes("shop/prod/DB_URL"), []);
+
+    await as().pauseSync(web);
+    const [copied, leftOut] = [
+      await findCodes("shop/prod/DB_URL"),
+      await findCodes("shop/prod/PORT"),
+    ];
+    await as().resumeSync(web);
+
+    assert.deepEqual(copied, ["stopped_sync"]);
+    assert.deepEqual(leftOut, []);
+  });
+
+  it("has a hazard in its own plan if its new selection names no variable", async () => {
+    const request = { ...web, selection: { only: [], except: ["PORTT"] }, dryRun: true };
+
+    const codes = findPlanHazards((await as().updateSync(request)).plan).map(({ code }) => code);
+
+    assert.deepEqual(codes, ["sync_unknown_variable", "sync_left_out_arrives"]);
+  });
+
   it("is not in the plan of a variable that it leaves out", async () => {
     assert.deepEqual(await planChange({ "shop/prod/PORT": "1" }), []);
   });
 
-  it("is not in the plan that deletes its environment", async () => {
+  it("is named as ending in the plan that deletes its environment", async () => {
     const values = { "shop/prod/.environment": undefined, "shop/prod/DB_URL": undefined };
-    assert.deepEqual(await planChange(values), []);
+    assert.deepEqual(await planChange(values), [
+      "Deleting shop/prod/ would end the sync web, which a restore does not bring back.",
+    ]);
   });
 
   it("is hidden from a caller who is denied the list, whose plans still work", async () => {
@@ -242,15 +301,6 @@ describe("a sync in the reports of other features", () => {
 
     assert.equal(await findState(), "replaced");
     assert.equal(await findState(["sync:shop/prod/web"]), "accepted");
-  });
-
-  it("is no service token to an environment that is defined again", async () => {
-    await world.save({ "shop/prod/.environment": undefined });
-    const changes = changesFor(world.regions.america, { "shop/prod/.environment": "{}" });
-    const { effect } = await as().changeSecrets({ changes, dryRun: true, withEffect: true });
-    const { notes, questions } = describeLeftovers(effect);
-    assert.ok(notes.includes("shop/prod/ already has grants: read to the sync web."));
-    assert.doesNotMatch(questions.join(), /token/);
   });
 
   it("is to be deleted as a sync once its grant is revoked", async () => {

@@ -39,10 +39,23 @@ describe("access to syncs", () => {
     assert.equal(await isDelivering(world), false);
   });
 
+  it("ends with its environment, leaves its copies, and does not wake for a new one", async () => {
+    const world = await open();
+    await world.create();
+    assert.equal(await isDelivering(world), true);
+    const copies = world.copies();
+
+    await world.save({ "shop/prod/.environment": undefined, "shop/prod/A": undefined });
+    await world.pass(60_000);
+
+    assert.deepEqual((await world.regions.america.call("ListSyncs", {})).syncs, []);
+    assert.deepEqual(world.copies(), copies);
+  });
+
   it("validates every part of a destination before it enters a URL", async () => {
     const world = await open();
 
-    for (const rest of ["acme/..", "acme/shop/../x", "acme/shop?x", "acme/shop/a#b", "acme"]) {
+    for (const rest of ["acme/..", "acme/shop/../x", "acme/shop?x", "acme/shop/a\nb", "acme"]) {
       await assert.rejects(
         world.create({ destination: `github:${rest}` }),
         /Write the destination/,
@@ -142,7 +155,7 @@ describe("access to syncs", () => {
     for (const [status, cause] of [
       [200, /not in the format of GitHub/],
       [301, /A redirect is not followed/],
-      [401, /has expired: .* To replace the credential, run "holdfast sync update web/],
+      [401, /has expired\. To replace the credential, run "holdfast sync update web/],
     ] as const) {
       world.network = async () => ({ status, json: { id: "canary", message: standIn.credential } });
       await isDelivering(world);

@@ -6,6 +6,8 @@ import type { DraftOf } from "../../../src/contract/operations.ts";
 import { loadSealedBox } from "../../../src/core/crypto/sealed-box.ts";
 import { signedHeaders } from "../../../src/core/aws/sign.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
+import { plainTag } from "../../../src/contract/sensitive.ts";
+import { stateFrom, type KeptState } from "../../support/kept-state.ts";
 import { changesFor } from "../replication/play-environments.ts";
 import { openWithStandby } from "../replication/orphan-steps.ts";
 import { from, type ProtectedFleet } from "../replication/protected-fleet.ts";
@@ -46,8 +48,9 @@ export class SyncWorld<Destination extends StandIn = StandIn> {
       const request = { method, url, headers, body };
       this.requests.push({ ...request, sender });
       const response = await this.network(sender, request, () => standIn.respond(request));
-      const { status, json = "" } = response;
-      return { status, headers: { ...response.headers }, body: JSON.stringify(json) };
+      const { status, json } = response;
+      const text = json === undefined ? "" : JSON.stringify(json);
+      return { status, headers: { ...response.headers }, body: text };
     };
   }
 
@@ -147,6 +150,19 @@ export class SyncWorld<Destination extends StandIn = StandIn> {
   async changeLeader(region = this.regions.america): Promise<void> {
     this.depose(region);
     await this.regions.fleet.lead(region);
+  }
+
+  /** The node starts from an earlier copy of its disk, so no recovery pauses its syncs. */
+  async revertDisk(disk: KeptState): Promise<void> {
+    const { america, fleet } = this.regions;
+    this.depose(america);
+    const state = stateFrom(disk, america.group.view.configuration(), disk.keptAt, []);
+    await fleet.lead(america, state);
+  }
+
+  /** Marks a variable as a setting. */
+  async mark(secretId: string, region = this.regions.america): Promise<void> {
+    await region.call("TagResource", { secretId, tags: [{ key: plainTag, value: "true" }] });
   }
 }
 

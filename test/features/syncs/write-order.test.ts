@@ -1,6 +1,7 @@
 // One direct test for each rule that keeps an old value from replacing a newer one.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import { findPlanHazards } from "../../../src/features/syncs/shared/plan-hazards.ts";
 import { assertStopped, hourMs, listWrites, started } from "./running-sync.ts";
 import { web } from "./sync-world.ts";
 
@@ -162,9 +163,26 @@ describe("a sync's order of writes", () => {
     assert.deepEqual(world.requests, []);
     await assertStopped(world, /^paused: This region was recovered/, restored);
     const { plan } = await restored.call("ResumeSync", web);
-    assert.match(String(plan?.warnings), /may have a later state/);
+    assert.deepEqual(
+      findPlanHazards({ isAhead: plan?.isAhead === true }).map(({ code }) => code),
+      ["sync_ahead"],
+    );
     await world.pass(60_000);
     assert.equal(world.copies()["A"], "a1");
+  });
+
+  it("does not take the old secret of a new include for a lost change", async () => {
+    const world = await started();
+    const { america } = world.regions;
+    await world.save({ "vendor/KEY": "k1" });
+    await world.save({ "shop/prod/B": "b2" });
+    await world.pass(60_000);
+    await america.call("PauseSync", web);
+    await world.save({ "shop/prod/.environment": '{"include":["vendor/"]}' });
+
+    const { plan } = await america.call("ResumeSync", { ...web, dryRun: true });
+
+    assert.deepEqual([plan?.created, plan?.isAhead], [["KEY"], false]);
   });
 
   it("does not take a wider selection for a lost change", async () => {
@@ -177,6 +195,6 @@ describe("a sync's order of writes", () => {
 
     const { plan } = await america.call("UpdateSync", { ...web, selection: {}, dryRun: true });
 
-    assert.deepEqual([plan?.created, plan?.warnings], [["A"], []]);
+    assert.deepEqual([plan?.created, plan?.isAhead], [["A"], false]);
   });
 });

@@ -259,6 +259,17 @@ describe("the history of an environment", () => {
       assert.deepEqual(await past(begun, reader), { KEY: "k1", gaps });
     });
 
+    it("does not tell whether an undeclared reference names a hidden secret", async () => {
+      const reader = await member(["read", "app/"], ["read", "base/"], ["read", "keys/"]);
+      await change({ "other/REAL": "r" });
+      const ask = async (name: string) => {
+        const at = await change({ URL: `{{holdfast:other/${name}}}` });
+        return [(await page({ since: at }, reader)).gaps, await past(at, reader)];
+      };
+
+      assert.deepEqual(await ask("FAKE"), await ask("REAL"));
+    });
+
     it("needs no access to a used secret to which nothing refers", async () => {
       const reader = await member(["read", "app/"], ["read", "base/"]);
 

@@ -313,13 +313,13 @@ class Play {
   async checkRestore(): Promise<void> {
     const targets = this.log.filter(({ read }) => read !== undefined).slice(-12);
     const { at, read } = this.#chance.pick(targets);
-    const line = `restore -e APP/prod/ --at ${new Date(at).toISOString()} --delete-new --yes`;
+    const line = `restore -e APP/prod/ --at ${new Date(at).toISOString()} --delete-new --yes --force`;
     for (let attempt = 0; attempt < 8; attempt += 1) {
       const { exitCode, output } = await this.#space.here(line);
       await this.#record(`${line}: ${output}`);
       const now = this.log.at(-1)?.read;
       if (exitCode === 0) {
-        if (output.includes("has been rotated since")) {
+        if (/has been rotated since|it is rotated, and keeps/.test(output)) {
           this.#count("restore that leaves a rotation");
         } else assert.deepEqual(now, read, output);
         this.#count(attempt === 0 ? "restore" : "restore after an undo");
@@ -331,8 +331,14 @@ class Play {
         continue;
       }
       const [, undo] = /"holdfast (undo .*?)"/.exec(output) ?? [];
-      const undone = undo && (await this.#space.here(`${undo} --yes`));
+      const undone = undo && (await this.#space.here(`${undo} --yes --force`));
       if (undone && undone.exitCode === 0) continue;
+      const [, rollback] =
+        /"holdfast (secret rollback .*?)"/.exec(undone ? undone.output : output) ?? [];
+      if (rollback?.includes("APP/")) {
+        await this.#space.typed(`${rollback} --force`);
+        continue;
+      }
       assert.match(undone ? undone.output : output, /deleted permanently/);
       this.#count("restore of what is purged");
       return;

@@ -41,7 +41,7 @@ class Reporting {
       clock: node.clock,
       below: () => 0,
       later: this.timers.later,
-      onFatal: (error) => {
+      onJobError: (error) => {
         this.fatal.push(error);
       },
     });

@@ -66,7 +66,7 @@ describe("usage", () => {
       services: node.parts,
       caller: asNode,
       later,
-      onFatal: assert.ifError,
+      onJobError: assert.ifError,
     });
     node.clock.advance(afterMs);
     timers[0]?.();

@@ -302,7 +302,7 @@ describe("the streams of a WatchService", () => {
     assert.equal(node.timers, 0);
   });
 
-  it("stops the node when the state cannot be read", async () => {
+  it("ends its streams, and reports the cause, when the state cannot be read", async () => {
     const cause = new Error("the disk is on fire");
     let isBroken = false;
     const node = await WatchedNode.start({

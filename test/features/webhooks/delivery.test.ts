@@ -59,7 +59,7 @@ function deliver(services: ServiceDeps = node.parts, wire = unlinked): WebhookDe
       dispatcher: handlersOn(services),
       memberReports: async () => new Map(),
       expiringCertificates: () => certificates,
-      onFatal: (error) => assert.fail(error as Error),
+      onJobError: (error) => assert.fail(error as Error),
     },
     { tickMs: 12, scanMs: 12, retry: { firstMs: 4, mostMs: 20 } },
   );

@@ -10,11 +10,11 @@ import { WebhookDelivery } from "../../../src/features/webhooks/delivery.ts";
 import { webhookHandlers } from "../../../src/features/webhooks/handlers.ts";
 import { versionToken } from "../replication/fleet-in-process.ts";
 import { allow, deny, from, ProtectedFleet } from "../replication/protected-fleet.ts";
-import { administrator, callerOf } from "../../core/services/service-node.ts";
+import { administrator } from "../../core/services/service-node.ts";
 import { WebhookReceiver } from "../../support/webhook-receiver.ts";
 import { until } from "../../support/waiting.ts";
 import { later, systemClock } from "../../../src/base/clock.ts";
-import { webhookNames } from "../../../src/core/services/webhook-names.ts";
+import { webhookNames } from "../../../src/core/services/webhook-records.ts";
 import { RegionInProcess } from "../replication/region-in-process.ts";
 
 let regions: ProtectedFleet;
@@ -23,15 +23,15 @@ let europe: RegionInProcess;
 let receiver: WebhookReceiver;
 let markers = 0;
 
-/** In place of the one that the region has, if any. */
-async function createWebhook({ parts }: RegionInProcess, principal = administrator) {
-  const handlers = new Dispatcher(parts, webhookHandlers);
+/** Replaces the webhook of both regions. */
+async function createWebhook(principal = administrator) {
   const name = "hook";
-  if (webhookNames(parts.group.view).includes(name)) {
-    await handlers.call("DeleteWebhook", callerOf(regions.fleet.clock), { name });
+  if (webhookNames(america.group.view).includes(name)) {
+    await america.call("DeleteWebhook", { name });
   }
-  const request = { name, url: receiver.url };
-  await handlers.call("CreateWebhook", callerOf(regions.fleet.clock, principal), request);
+  await regions.settle();
+  await america.call("CreateWebhook", { name, url: receiver.url }, principal);
+  await regions.settle();
 }
 
 /**
@@ -53,7 +53,7 @@ async function deliverAll(region: RegionInProcess): Promise<readonly string[]> {
       dispatcher: new Dispatcher(region.parts, webhookHandlers),
       memberReports: async () => new Map(),
       expiringCertificates: () => ({}),
-      onFatal: (error) => assert.fail(error as Error),
+      onJobError: (error) => assert.fail(error as Error),
     },
     { tickMs: 12, scanMs: 60_000, retry: { firstMs: 4, mostMs: 20 } },
   );
@@ -99,7 +99,7 @@ describe("the same webhook in two regions", () => {
     }
     await regions.settle();
     regions.fleet.clock.advance(2 * dayMs);
-    for (const region of [america, europe]) await createWebhook(region);
+    await createWebhook();
   });
 
   afterEach(() => receiver[Symbol.asyncDispose]());
@@ -275,7 +275,7 @@ describe("the same webhook in two regions", () => {
     const hidden = { StringEquals: { "secretsmanager:ResourceTag/hidden": "yes" } };
     const bob = await regions.user("bob", allow("*"), deny("*", "*", hidden));
     await regions.settle();
-    await createWebhook(america, bob);
+    await createWebhook(bob);
     await failOver();
     await europe.call("TagResource", {
       secretId: "app/b",
@@ -314,7 +314,7 @@ describe("the same webhook in two regions", () => {
     );
     await put(america, "a", 2);
     await regions.settle();
-    await createWebhook(europe, bob);
+    await createWebhook(bob);
     await failOver();
 
     assert.deepEqual(await deliverAll(europe), []);
@@ -325,7 +325,7 @@ describe("the same webhook in two regions", () => {
     const hidden = { StringEquals: { "secretsmanager:ResourceTag/hidden": "yes" } };
     const bob = await regions.user("bob", allow("*"), deny("*", "*", hidden));
     await regions.settle();
-    await createWebhook(america, bob);
+    await createWebhook(bob);
     await regions.create("own");
     await deliverAll(america);
     regions.fleet.clock.advance(1_000);

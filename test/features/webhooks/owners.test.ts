@@ -224,7 +224,10 @@ describe("the webhook of an application", () => {
       await create("slack", ["shop/prod/"], t.lee);
       await create("shop/kept", ["shop/prod/"]);
       const warnings = String((await change()).warnings);
-      assert.match(warnings, /The webhook shop\/slack no longer sends any events/);
+      assert.match(
+        warnings,
+        /stops events for shop\/slack .*: holdfast webhook delete shop\/slack/,
+      );
       assert.doesNotMatch(warnings, /kept/);
     });
   }
@@ -240,6 +243,6 @@ describe("the webhook of an application", () => {
       { holder: "user/dana", prefix: "shop/dev/" },
       max,
     );
-    assert.match(String(warnings), /A webhook that you do not manage no longer sends all events/);
+    assert.match(String(warnings), /stops events for a webhook that you do not manage/);
   });
 });

@@ -21,7 +21,7 @@ export function deliver({ parts }: Pick<Shop, "parts">, errors: unknown[]): Webh
       dispatcher: new Dispatcher(parts, webhookHandlers),
       memberReports: async () => new Map(),
       expiringCertificates: () => ({}),
-      onFatal: note,
+      onJobError: note,
     },
     { tickMs: 12, scanMs: 12, retry: { firstMs: 4, mostMs: 20 } },
   );

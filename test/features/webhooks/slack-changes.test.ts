@@ -34,7 +34,7 @@ describe("a Slack webhook", () => {
           clusterId: "cluster-1",
           memberReports: async () => new Map(),
           expiringCertificates: () => ({}),
-          onFatal: (error) => assert.fail(error as Error),
+          onJobError: (error) => assert.fail(error as Error),
         },
         { tickMs: 12, scanMs: 12, retry: { firstMs: 4, mostMs: 20 } },
       );

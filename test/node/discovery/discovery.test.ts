@@ -82,6 +82,25 @@ describe("an empty member", () => {
     });
   });
 
+  const backedUp = (name: string, time: string, changes: Partial<EmptyState> = {}) =>
+    empty(name, {
+      backups: { newest: { name: time, location: `/b/${time}`, clusterId: "old" } },
+      ...changes,
+    });
+
+  it("founds a region that replaces the cluster of the newest backup", () => {
+    assert.deepEqual(step([backedUp("b", "1"), empty("c")], { replaces: "old" }), {
+      kind: "found",
+    });
+  });
+
+  it("restores if it is the member that has the newest backup", () => {
+    const self = backedUp("c", "2", { canRestore: true });
+    const others = [backedUp("a", "1", { canRestore: true }), empty("b")];
+
+    assert.deepEqual(step(others, { self, restoreFrom: "/b" }), { kind: "found" });
+  });
+
   const waits: readonly (readonly [string, MemberState[], Partial<Survey>, RegExp])[] = [
     ["a member is silent", [empty("b"), silent], {}, /c:7400 is unreachable/],
     ["it is not the first", [empty("a"), empty("c")], { self: empty("b") }, /a:7400 creates/],
@@ -91,6 +110,30 @@ describe("an empty member", () => {
       bothEmpty,
       { earlier: [empty("b"), empty("c", { waitId: "x" })] },
       /empty$/,
+    ],
+    [
+      "any member has a backup",
+      [backedUp("b", "1"), backedUp("c", "2")],
+      { replaces: "another" },
+      /--restore-from \/b\/2, .*--replaces old/,
+    ],
+    [
+      "the backup to restore is not the newest",
+      [backedUp("b", "1", { canRestore: true }), backedUp("c", "2")],
+      { restoreFrom: "/b/1" },
+      /--restore-from \/b\/2, .*To restore \/b\/1 instead.*--replaces old/,
+    ],
+    [
+      "another member has the backup to restore",
+      [backedUp("b", "1", { canRestore: true }), empty("c")],
+      { restoreFrom: "/b/1" },
+      /b:7400 creates/,
+    ],
+    [
+      "a backup destination cannot be read",
+      [empty("b", { backups: { problem: "EIO" } }), empty("c")],
+      {},
+      /b:7400 cannot use its backup destination \(EIO\)/,
     ],
     ["the time is over", bothEmpty, { expiredAt: "noon" }, /passed at noon/],
     [
@@ -290,7 +333,6 @@ describe("the flags of server auto", () => {
       kind: "auto",
       dataDir: "",
       region: "eu",
-      isUnsealedManually: false,
       stopWait: 0,
       clusterSecretFile,
       ...list,

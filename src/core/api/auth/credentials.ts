@@ -138,7 +138,7 @@ const maxCachedKeys = 10_000;
 const noSecret = new Uint8Array(32);
 
 export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
-  const { administrator, known, account, clock } = deps;
+  const { administrator, known, clock } = deps;
   const day = dayKeysOf(deps.keys);
   return {
     usedSignatures: administrator.usedSignatures,
@@ -161,7 +161,7 @@ export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
       if (key === undefined || holder === undefined) {
         return { principal: undefined, signingKey: day().ofNobody(accessKeyId, scope) };
       }
-      const principal = principalOf(holder, { account, credential: accessKeyId });
+      const principal = principalOf(holder, accessKeyId, deps);
       return { principal, signingKey: day().of(key, scope) };
     },
 
@@ -170,8 +170,8 @@ export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
       if (keys !== undefined) return bearerInSession(keys, deps);
       const first = administrator.bearerToken(token);
       const credential = provenToken(token, known);
-      const holder = credential === undefined ? undefined : holderOfCredential(credential, deps);
-      if (holder !== undefined) return principalOf(holder, { account, credential });
+      const holder = credential && holderOfCredential(credential, deps);
+      if (holder) return principalOf(holder, credential, deps);
       return first !== undefined && isTemporaryCredentialSpent(first, known, clock.now())
         ? undefined
         : first;
@@ -231,10 +231,13 @@ function provenToken(token: string, known: KnownPrincipals): string | undefined 
 /** Every authorization decision checks again that the principal and credential are valid. */
 function principalOf(
   { arn, uniqueId, serviceToken }: PrincipalRecord,
-  { account, credential }: Pick<Principal, "account" | "credential">,
+  credential: string,
+  { account, known }: RegionCredentialDeps,
 ): Principal {
   const user = { arn, kind: "user", userId: uniqueId, account, credential } as const;
-  return serviceToken ? { ...user, serviceTokenName: nameServiceToken(serviceToken) } : user;
+  if (serviceToken === undefined) return user;
+  const setUpBy = (known.accessKey(credential) ?? known.accessToken(credential))?.receiver?.name;
+  return { ...user, serviceTokenName: nameServiceToken(serviceToken), setUpBy };
 }
 
 /**

@@ -2,7 +2,7 @@
 import { administratorReplaced } from "../authorization/known-principals.ts";
 import { type PlannedRecords } from "../change-records.ts";
 import { requireDecidesHere } from "../regions/identity-home.ts";
-import type { AuthorizedCall } from "../operation-call.ts";
+import type { AuthorizedCall, OperationCall } from "../operation-call.ts";
 import { changeNoted } from "../regions/access-changes.ts";
 import { boundaryOfCaller, callerId } from "./delegation.ts";
 import type { ChangeSetting } from "./plan-entities.ts";
@@ -20,7 +20,7 @@ export function changeAccess<Reply>(call: AuthorizedCall, plan: Plan<Reply>): Pr
 }
 
 /** For a change that a caller who is no administrator can make, such as a grant. */
-export function changeShared<Reply>(call: AuthorizedCall, plan: Plan<Reply>): Promise<Reply> {
+export function changeShared<Reply>(call: OperationCall, plan: Plan<Reply>): Promise<Reply> {
   const { clock, entropy, identity, group } = call.deps;
   const setting = { account: identity.account, now: clock.now(), entropy };
   return changeNoted(call, (records) => {

@@ -20,7 +20,7 @@ import type { KnownPrincipals } from "../authorization/known-principals.ts";
 import { entityId, entityNamed, parseEntity, type EntityName } from "../entity-names.ts";
 import { sessionCredentials, sessionPrincipal, userCredentials } from "./session-credentials.ts";
 import { withSessionClaims } from "./web-session.ts";
-import { sessionsEndedOf } from "../authorization/effective-policies.ts";
+import { findFirstCredential, sessionsEndedOf } from "../authorization/effective-policies.ts";
 import { bindingIn, identityExpiry } from "../authorization/outside-identity.ts";
 import { isOnHold } from "../../storage/recovery-hold.ts";
 import { iamName } from "../../../base/arn.ts";
@@ -78,12 +78,12 @@ async function beginSession(
 /** Gives a person's sign-in an access key, which has the same rights and ends with the sign-in. */
 export const getSignOnCredentials: Handler<"GetSignOnCredentials"> = async (call) => {
   const { principal } = call.caller;
-  const { clock, entropy } = call.deps;
+  const { clock, entropy, access } = call.deps;
   if (principal.session?.person?.signOn === undefined) return issueToUser(call);
   const expiresAt = epochMs(
     Math.min(principal.session.expiresAt, clock.now() + defaultSeconds * 1_000),
   );
-  const session = { ...principal.session, expiresAt, signIn: signInOf(principal) };
+  const session = { ...principal.session, expiresAt, signIn: signInOf(principal, access.known) };
   const issued = sessionCredentials(session, { keyring: call.keyring, entropy });
   return { ...without(issued, "token"), expiresDate: expiresAt };
 };
@@ -155,13 +155,13 @@ function newSession(call: OperationCall, role: PrincipalRecord, request: Session
     transitiveTagKeys: unlessEmpty(transitiveKeysOf(request)),
     sourceIdentity,
     webIdentity: principal.token?.identity ?? principal.session?.webIdentity,
-    signIn: signInOf(principal),
+    signIn: signInOf(principal, call.deps.access.known),
     person: person && without(person, "signOn"),
   };
 }
 
 /** A chained session inherits the first sign-in of its chain. */
-function signInOf(principal: Principal): SignIn | undefined {
+function signInOf(principal: Principal, known: KnownPrincipals): SignIn | undefined {
   const inherited = principal.session?.signIn;
   const binding = bindingIn(principal.credential) ?? inherited?.binding;
   const grants = [];
@@ -170,7 +170,8 @@ function signInOf(principal: Principal): SignIn | undefined {
   }
   const own = grants.length === 0 ? undefined : { share: quotaKeyOf(principal), grants };
   const console = inherited?.console ?? own;
-  return (binding ?? console) && { binding, console };
+  const credential = findFirstCredential(principal, known);
+  return (credential ?? binding ?? console) ? { credential, binding, console } : undefined;
 }
 
 /** Looks up a policy by name or ARN. Throws `policy_malformed` if there is none, as AWS does. */

@@ -309,7 +309,7 @@ export function requireValidPolicy(document: string, kind: PolicyKind): void {
 
 /** Two, so that a key can be replaced without downtime (AWS: IAM quotas). */
 const maxAccessKeys = 2;
-const maxTokens = 10;
+export const maxTokens = 10;
 
 /** Throws `entity_not_found`, and `access_limit` when the principal has two already. */
 export function addAccessKey(

@@ -2,11 +2,13 @@
 // to replace another's first applies that region's records, so neither a failover nor a restore
 // brings back a principal, credential or session that any region knows to be revoked.
 import type { EpochMs } from "../../../base/ids.ts";
+import { maxLoginLifeMs } from "../../../contract/leases.ts";
 import type {
   IdentityProvider,
   PrincipalRecord,
   Revocation,
 } from "../../../generated/record-types.ts";
+import type { RecordPlace } from "../../machine/record-place.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { type RecordTable, readRecord, recordsIn } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
@@ -23,6 +25,7 @@ import { distrustStolen } from "../regions/distrust.ts";
 import { narrowingsIn } from "./narrowings.ts";
 import { personRevocation } from "../authorization/known-principals.ts";
 import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
+import { removeWebhook } from "../webhook-records.ts";
 
 const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
 const { accessRequest, revocation: table } = recordTables;
@@ -75,6 +78,11 @@ const kinds = {
 
     records.put(accessRequest, subject, { ...found, state: "ended", closed });
   },
+  "webhook-deleted": (records, { holder, subject }) => {
+    if (records.get(recordTables.webhook, holder)?.sharedId === subject) {
+      removeWebhook(records, holder);
+    }
+  },
   // `holder` lists the regions that were linked; see exposure/shared-credentials.ts.
   "keys-replaced": (records) => {
     records.remove(recordTables.sessionKey, sessionKeyId);
@@ -116,13 +124,20 @@ export function isInForce(count: number): boolean {
 
 /** Adds a record to the plan for each revocation in it. `view` is the state before the plan. */
 export function recordRevocations(records: PlannedRecords, view: RevokingView, at: EpochMs): void {
-  if (records.get(identityHome, identityHomeId) === undefined) return;
-  const changes = records.writes.flatMap(
-    ({ table: name, id }) => changesIn[name]?.({ records, view, id }) ?? [],
-  );
+  const isShared = records.get(identityHome, identityHomeId) !== undefined;
+  // Leases read the revocations of credentials, and `doctor` reads when a sync's user was disabled.
+  // Every region therefore records those.
+  const isReadHere = ({ table: name, id }: RecordPlace): boolean =>
+    name === principal.name
+      ? records.get(principal, id)?.serviceToken?.kind === "sync"
+      : [accessKey.name, accessToken.name].includes(name);
+  const changes = records.writes
+    .filter((write) => isShared || isReadHere(write))
+    .flatMap(({ table: name, id }) => changesIn[name]?.({ records, view, id, at }) ?? []);
   for (const { count: next, ...change } of changes) {
     putRevocation(records, { ...change, count: next(revocationCount(records, change)), at });
   }
+  if (!isShared) return;
   const states = { records, before: recordsIn(view), at };
   for (const write of records.writes) {
     for (const each of narrowingsIn(write, states)) putRevocation(records, each);
@@ -164,6 +179,7 @@ interface Written {
   readonly records: PlannedRecords;
   readonly view: RevokingView;
   readonly id: string;
+  readonly at: EpochMs;
 }
 
 const changesIn: Readonly<Record<string, (written: Written) => readonly Change[]>> = {
@@ -172,6 +188,12 @@ const changesIn: Readonly<Record<string, (written: Written) => readonly Change[]
   [accessToken.name]: (written) => credentialChanges("token", accessToken, written),
   [identityProvider.name]: providerChanges,
   [recordTables.grants.name]: grantChanges,
+  [recordTables.webhook.name]: ({ records, view, id: holder }) => {
+    const subject = readRecord(view, recordTables.webhook, holder)?.sharedId;
+    return subject === undefined || records.get(recordTables.webhook, holder)
+      ? []
+      : [{ kind: "webhook-deleted", holder, subject, count: revoked }];
+  },
   [accessRequest.name]: ({ records, id: subject }) => {
     const { closed, holder } = records.get(accessRequest, subject) ?? {};
     return closed && holder
@@ -224,6 +246,11 @@ interface Credential {
   readonly expiresAt?: number | undefined;
 }
 
+/** Whether the credential ended so long ago that no session or leased login of it is left. */
+export function isSpent({ expiresAt = Infinity }: Credential, now: number): boolean {
+  return expiresAt + maxLoginLifeMs <= now;
+}
+
 /**
  * Converts a credential's end to the count of its revocation, or the other way. Of two records the
  * higher count wins, and so the earlier end does.
@@ -235,11 +262,12 @@ function invertEnd(value: number): number {
 function credentialChanges<Content extends Credential>(
   kind: "key" | "token",
   credentials: RecordTable<Content>,
-  { records, view, id }: Written,
+  { records, view, id, at }: Written,
 ): readonly Change[] {
   const [before, after] = [readRecord(view, credentials, id), records.get(credentials, id)];
   // The deletion of a principal covers its credentials.
   if (before === undefined || records.get(principal, before.principal) === undefined) return [];
+  if (after === undefined && isSpent(before, at)) return [];
   const of = { holder: before.principal, subject: id };
   if (after === undefined) return [{ ...of, kind: `${kind}-deleted`, count: revoked }];
   const { expiresAt = Infinity } = after;

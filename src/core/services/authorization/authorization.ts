@@ -27,6 +27,7 @@ import { KnownPrincipals } from "./known-principals.ts";
 import { asIfAbsent, checksToDescribe, type Resource, checksForContext } from "./resource.ts";
 import { nodeRows } from "../../../contract/node-rows.ts";
 import { missingGrant } from "./missing-grant.ts";
+import { findRetirementOf } from "./retired-folders.ts";
 import { Sightings } from "./sightings.ts";
 import { bindingIn, describeBindings } from "./outside-identity.ts";
 import { isOpenToOwners } from "./trusts.ts";
@@ -141,9 +142,25 @@ function byDecision(
     reasonsFor(permission, state),
     decision.allowed ? "allowed" : "denied",
   );
-  if (!decision.allowed) return denied(deps, permission, byPolicies(permission, state, decision));
+  if (!decision.allowed) {
+    const retired = explainRetirement(permission, state);
+    return retired ?? denied(deps, permission, byPolicies(permission, state, decision));
+  }
   requester.onAllowed?.(action, nameOf(decision.by));
   return undefined;
+}
+
+/** A caller who lacks nothing but the right to a retired secret learns why its name is taken. */
+function explainRetirement(
+  permission: PermissionRequest,
+  state: EvaluationState,
+): Refusal | undefined {
+  const { requester, resource } = permission;
+  const retired = resource && findRetirementOf(state.known.records, resource);
+  if (resource === undefined || retired === undefined) return undefined;
+  const ifAbsent = decisionOf(evaluationOf(withoutResource(permission), state), requester);
+  if (ifAbsent?.allowed !== true) return undefined;
+  return refuse("secret_retired", { name: resource.named, folder: retired.folder }).refusal;
 }
 
 /** Undefined if the action is allowed by default and is denied only for lack of an Allow. */

@@ -278,7 +278,23 @@ export function isPersonRevoked(
   return person !== undefined && known.sessionsEndedOfPerson(person) > person.sessionsEnded;
 }
 
-export function isSignInRevoked({ binding, console }: SignIn, known: KnownPrincipals): boolean {
+/** Returns the ID of the token or access key with which the caller's chain of sessions began. */
+export function findFirstCredential(
+  { credential, session }: Principal,
+  known: KnownPrincipals,
+): string | undefined {
+  if (session !== undefined) return session.signIn?.credential;
+  return credential && (known.accessToken(credential) ?? known.accessKey(credential))?.id;
+}
+
+/** A credential that has only expired is not revoked, so what it started goes on. */
+export function isCredentialRevoked(id: string | undefined, known: KnownPrincipals): boolean {
+  return id !== undefined && (known.accessToken(id) ?? known.accessKey(id))?.active !== true;
+}
+
+export function isSignInRevoked(signIn: SignIn, known: KnownPrincipals): boolean {
+  const { credential, binding, console } = signIn;
+  if (isCredentialRevoked(credential, known)) return true;
   const bindings = binding && known.identityProvider(binding.provider)?.identities;
   if (binding !== undefined && bindings?.some(({ id }) => id === binding.id) !== true) return true;
   const revocations = console && known.consoleRevocations(console.share);

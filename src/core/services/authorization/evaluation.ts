@@ -26,6 +26,7 @@ import {
 import { governingRegion, isKnownIn, sharesKeyWith } from "../../secrets/retired-holders.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { isMatched } from "./replication-rules.ts";
+import { findRetirementOf } from "./retired-folders.ts";
 import type { Requester } from "./authorization.ts";
 import type { Resource } from "./resource.ts";
 import type { EffectivePolicies } from "./effective-policies.ts";
@@ -53,7 +54,18 @@ export interface Evaluation {
   readonly policies: AccessPolicies;
 }
 
-/** Builds the evaluation as `region` would. `evaluationOf` chooses the region. */
+/** Builds the evaluation that decides the request. */
+export function evaluationOf(permission: PermissionRequest, state: EvaluationState): Evaluation {
+  const evaluation = chooseRegion(permission, state);
+  const { resource } = permission;
+  const retired = resource && findRetirementOf(state.known.records, resource);
+  if (resource === undefined || retired === undefined || !isAllowed(evaluation)) return evaluation;
+  // An action on a secret that a retirement has left must be allowed above the retired folder too.
+  const arn = resource.arn.slice(0, resource.arn.lastIndexOf(":") + 1) + retired.parent;
+  return chooseRegion({ ...permission, resource: { named: resource.named, arn } }, state);
+}
+
+/** Builds the evaluation as `region` would. */
 function evaluationIn(
   permission: PermissionRequest,
   state: EvaluationState,
@@ -281,8 +293,7 @@ function isRepair({ principal }: Requester, action: string): boolean {
 //
 // These two rules go on applying after the other region has been retired.
 
-/** The evaluation that decides the request. */
-export function evaluationOf(permission: PermissionRequest, state: EvaluationState): Evaluation {
+function chooseRegion(permission: PermissionRequest, state: EvaluationState): Evaluation {
   const { known, region: here } = state;
   const { requester, resource } = permission;
   const secret = secretOf(permission, state);

@@ -20,6 +20,8 @@ export interface Resource {
   readonly readFor?:
     | { readonly environment: string; readonly source?: string | undefined }
     | undefined;
+  /** The call concerns the secret of this time, such as a purged one. A retirement may cover it. */
+  readonly asOf?: number | undefined;
   /** The last resource policy of a deleted secret. */
   readonly keptPolicy?: string | undefined;
   /** The unique IDs of the principals that `keptPolicy` named. */

@@ -68,6 +68,7 @@ export function findTrustingPrincipal(
     account,
     credential: `${toUseId(id, trust)}:${provider.changedAt}:${expiresAt}`,
     serviceTokenName: nameServiceToken(user.serviceToken),
+    setUpBy: trust.creator?.name,
     workload: { issuer: provider.issuer, subject },
   };
 }

@@ -23,7 +23,6 @@ import {
   storedPrincipal,
 } from "../principal-codec.ts";
 import { isMet, required } from "../requirements.ts";
-import type { KnownPrincipals } from "../authorization/known-principals.ts";
 import { allOf } from "../all-records.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 import { invitations } from "./requirements.ts";
@@ -90,17 +89,11 @@ export function hasEndedWithCreator(
   const call = { deps, caller: { principal, ...decodeOrigin(creator.principal) } };
   return (
     sessionsEndedOf({ ...principal, credential }, known) !== creator.sessionsEnded ||
-    isRevokedCredential(known, credential) ||
     (principal.session !== undefined && isSessionRevoked(principal.session, known)) ||
     isPersonRevoked(principal.person, known) ||
-    isSignInRevoked({ binding }, known) ||
+    isSignInRevoked({ credential, binding }, known) ||
     !isMet(call, required(invitations, call, operation, request))
   );
-}
-
-/** Whether it was deactivated or deleted. Its expiry does not invalidate the tokens it created. */
-function isRevokedCredential(known: KnownPrincipals, id: string | undefined): boolean {
-  return id !== undefined && (known.accessToken(id) ?? known.accessKey(id))?.active !== true;
 }
 
 /** Throws `join_token_refused`. */

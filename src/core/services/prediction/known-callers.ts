@@ -1,5 +1,5 @@
-// Lists the callers that a region knows of, as far as the current caller may see them. `who-can`
-// and the searches for lock-outs try these callers, so they cannot disagree on who exists.
+// Lists the callers that a region knows of, and says which of them the current caller may see.
+// `who-can` and the search for lock-outs try these callers, so they agree on who exists.
 import { definitionName } from "../../../contract/environment-definition.ts";
 import type { IdentityProvider, Person, PrincipalRecord } from "../../../generated/record-types.ts";
 import { secretPrefix } from "../../access/grant-scope.ts";
@@ -94,6 +94,7 @@ export async function listOutsiders(
     ),
   }));
   const outsiders = new Map<string, Outsider>();
+  if (providers.length === 0) return outsiders;
   for (const provider of providers) {
     outsiders.set(`provider/${provider.name}`, { kind: "tokens", provider });
   }
@@ -112,45 +113,35 @@ export async function listOutsiders(
   return outsiders;
 }
 
-/**
- * Lists the principals and people whose access to the folder ListSecretAccess would test. Returns
- * undefined if the current caller may not call ListSecretAccess on the folder's definition.
- * `isPartial` is true if the list may lack entries because the current caller may not see them.
- */
-export type CallersAround = (folder: string) => Promise<
-  | {
-      readonly callers: readonly (readonly [name: string, Principal])[];
-      readonly isPartial: boolean;
-    }
-  | undefined
->;
+export interface KnownCaller {
+  /** This is the name that ListSecretAccess shows. A person may be several callers. */
+  readonly name: string;
+  readonly principal: Principal;
+}
 
-export function knownCallers(call: OperationCall): CallersAround {
-  const { deps } = call;
-  const { principal } = call.caller;
+/** Lists every principal and person, whether or not the current caller may see them. */
+export async function listCallers({ deps, caller }: OperationCall): Promise<KnownCaller[]> {
   // The configuration file's administrator has more rights than the user with its ARN.
   const isCaller = ({ arn }: Principal): boolean =>
-    principal.kind === "administrator" && arn === principal.arn;
-  const find: CallersAround = async (folder) => {
-    const all = (await allOf(deps.group.view, recordTables.principal)).map(([each]) => each);
-    const { sees, seesHolders } = sightOf(call, definitionName(folder), all);
-    const principals = all.filter(sees);
-    const others = seesHolders ? (await listOutsiders(deps, principals)).keys() : [];
-    const callers = [...principals.map(entityId), ...others].flatMap((name) =>
-      callersNamed(deps, name).map((each) => [name, isCaller(each) ? principal : each] as const),
-    );
-    return { callers, isPartial: principals.length < all.length || !seesHolders };
-  };
-  const byRights = new Map<string, ReturnType<CallersAround>>();
-  return async (folder) => {
-    const request = { secretId: definitionName(folder) };
-    const table = { ListSecretAccess: toListAccess };
-    if (!isMet(call, required(table, call, "ListSecretAccess", request))) return undefined;
-    const rights = [
-      manageGrantOf(call, folder, 0) !== undefined,
-      mayOnFolder(call, "ListGrants", folder) && mayOnFolder(call, "ListApprovalRules", folder),
-    ].join();
-    if (!byRights.has(rights)) byRights.set(rights, find(folder));
-    return byRights.get(rights);
+    caller.principal.kind === "administrator" && arn === caller.principal.arn;
+  const principals = (await allOf(deps.group.view, recordTables.principal)).map(([each]) => each);
+  const outsiders = await listOutsiders(deps, principals);
+  return [...principals.map(entityId), ...outsiders.keys()].flatMap((name) =>
+    callersNamed(deps, name).map((each) => ({
+      name,
+      principal: isCaller(each) ? caller.principal : each,
+    })),
+  );
+}
+
+/** Returns whether ListSecretAccess on the folder's definition could show a name to the caller. */
+export function findVisibleCallers(call: OperationCall, folder: string): (name: string) => boolean {
+  const secretId = definitionName(folder);
+  const table = { ListSecretAccess: toListAccess };
+  if (!isMet(call, required(table, call, "ListSecretAccess", { secretId }))) return () => false;
+  const { sees, seesHolders } = sightOf(call, secretId, []);
+  return (name) => {
+    const record = call.deps.access.known.principal(name)?.record;
+    return record === undefined ? seesHolders : sees(record);
   };
 }

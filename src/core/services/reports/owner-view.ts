@@ -6,9 +6,10 @@
 import { exactNameIn, secretNameIn } from "../../../base/arn.ts";
 import { searchFolderAudit } from "../../../contract/operations.ts";
 import { contains, sourcePrefix, withoutExceptions } from "../../access/grant-scope.ts";
-import type { IsOwned } from "../../audit/owned-records.ts";
+import type { OwnedSince } from "../../audit/owned-records.ts";
 import { folderResource } from "../access/folder-resource.ts";
-import { listOwnedPrefixes } from "../access/held-grants.ts";
+import { listOwnedPrefixes, ownGrantOf } from "../access/held-grants.ts";
+import { listRetiredFolders } from "../authorization/retired-folders.ts";
 import {
   isMet,
   own,
@@ -76,7 +77,7 @@ function toSeeOwned(
 const maxRemembered = 10_000;
 
 /** Returns the test for the names in the records of one scan. */
-export function buildOwnerTest(call: CallerInState): IsOwned {
+export function buildOwnerTest(call: CallerInState): OwnedSince {
   const prefixes = listOwnedPrefixes(call);
   const allows = (name: string, arn?: string): boolean => {
     const permissions = toSeeOwned(call, prefixes, name, arn);
@@ -90,10 +91,25 @@ export function buildOwnerTest(call: CallerInState): IsOwned {
     const exact = exactNameIn(id, (each) => call.deps.group.view.secret(each, "once")?.arn);
     return exact === name || (allows(name, id) && allows(exact));
   };
-  const decided = new Map<string, boolean>();
+  const decided = new Map<string, number>();
   return (id) => {
-    const isOwned = decided.get(id) ?? decide(id);
-    if (decided.size < maxRemembered) decided.set(id, isOwned);
-    return isOwned;
+    const since = decided.get(id) ?? (decide(id) ? findStart(call, secretNameIn(id)) : Infinity);
+    if (decided.size < maxRemembered) decided.set(id, since);
+    return since;
   };
+}
+
+/** Moves `since` to the first time whose records of the secret the caller may see. */
+export function limitToOwned(call: CallerInState, name: string | undefined, since: number): number {
+  return name !== undefined && isAskingAsOwner(call)
+    ? Math.max(since, findStart(call, name))
+    : since;
+}
+
+/** The records up to a retirement are only for the owners of a folder around the retired one. */
+function findStart(call: CallerInState, name: string): number {
+  const closed = listRetiredFolders(call.deps.access.known.records, name).filter(
+    ({ parent }) => ownGrantOf(call, parent) === undefined,
+  );
+  return Math.max(0, ...closed.map(({ at }) => at + 1));
 }

@@ -5,7 +5,8 @@ import { Plaintext } from "../../../base/plaintext.ts";
 import { decodeResponse, encodeRequest, encodeResponse } from "../../../contract/codec.ts";
 import { aboutSecret, refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
-import { receiptTable, type ChangeSecrets } from "../../machine/change-secrets.ts";
+import { folderOf } from "../../../contract/references.ts";
+import { receiptTable, type ChangeSecrets, type Step } from "../../machine/change-secrets.ts";
 import { planUntilApplied, PlannedRecords } from "../change-records.ts";
 import { propose, requireToken, type Handler, type OperationCall } from "../operation-call.ts";
 import { activeRegion } from "../regions/new-secrets.ts";
@@ -45,6 +46,7 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
     });
     const response = {
       results: planned.map(({ result }) => result),
+      protectedEnvironments: planned.flatMap(({ batched }) => findProtected(batched.steps)),
       ...(await call.deps.extensions.environments?.reviewBatch(
         call,
         request,
@@ -63,6 +65,12 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
     return response;
   });
 };
+
+function findProtected(steps: readonly Step[]): string[] {
+  return steps.flatMap((step) =>
+    step.kind === "accept_definition" && step.definition.isProtected ? folderOf(step.name) : [],
+  );
+}
 
 function plannedByName(planned: readonly PlannedChange[]): ReadonlyMap<string, PlannedSecret> {
   return new Map(planned.map(({ batched, secret }) => [batched.name, secret]));

@@ -29,7 +29,7 @@ import {
   untagResource,
   updateSecretVersionStage,
 } from "./change-secret.ts";
-import { requireAllowedName, findSecret } from "./find-secret.ts";
+import { requireAllowedName, findSecret, requireUnretired } from "./find-secret.ts";
 import { deleteResourcePolicy, putResourcePolicy } from "./resource-policy.ts";
 import { createSecret, createWithChosenArn, putSecretValue, updateSecret } from "./write-secret.ts";
 import {
@@ -130,6 +130,10 @@ function remove(staged: StagedSecret, change: Change): Promise<ResponseOf<"Delet
 
 async function write(staged: StagedSecret, change: Change): Promise<void> {
   const { name: secretId, action, versions = [] } = change;
+  // A new value restores a deleted secret, and the next owner could then read its old versions.
+  if (staged.secret?.deletion !== undefined && versions.length > 0) {
+    staged.requireUnretired(staged.secret);
+  }
   // Which operations follow, and so which denial, reveals whether the secret exists.
   if (action === "put") {
     staged.require("DescribeSecret", { secretId });
@@ -339,6 +343,12 @@ class StagedSecret {
       this.call,
       required(secretRequirements as RequirementTable<Name>, this.call, operation, request),
     );
+  }
+
+  /** Only a caller who may create the secret learns why its name is taken. */
+  requireUnretired(secret: SecretRecord): void {
+    const toCreate = required(secretRequirements, this.call, "CreateSecret", { name: this.name });
+    if (isMet(this.call, toCreate)) requireUnretired(this.call, secret);
   }
 
   /** Call it after the steps, so that an unauthorized caller learns nothing from it. */

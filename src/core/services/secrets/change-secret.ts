@@ -11,13 +11,19 @@ import {
   hasStoredValue,
 } from "../../secrets/owning-service.ts";
 import { isReplica, explicitCopies } from "../../secrets/placement.ts";
-import { pendingLabel, type SecretRecord } from "../../secrets/secret.ts";
+import { currentLabel, pendingLabel, type SecretRecord } from "../../secrets/secret.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { findOwnSecret, findSecret, lookUpSecret, findLiveSecret } from "./find-secret.ts";
 import { propose, type Handler, type OperationCall } from "../operation-call.ts";
 import { auditAbandoned, auditVersions } from "./audit-events.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { kindOf } from "../extensions.ts";
+import { markIn, plainTag } from "../../../contract/sensitive.ts";
+import {
+  updateVersionStage,
+  type UpdateVersionStage,
+} from "../../secrets/commands/update-version-stage.ts";
+import { findVersionMark } from "./version-marks.ts";
 
 /** AWS: UpdateSecretVersionStage. */
 export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = async (
@@ -33,7 +39,7 @@ export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = asy
     throw refuseCall("label_change_missing", {});
   }
   if (hasNothingPending(secret, request)) return { arn, name };
-  const reply = await propose(call, {
+  const command = {
     kind: "update_version_stage",
     name,
     arn,
@@ -41,10 +47,27 @@ export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = asy
     removeFrom: removeFromVersionId,
     moveTo: moveToVersionId,
     limits: call.deps.limits.secret,
-  });
+  } as const;
+  if (bringsBackSecret(call, secret, command)) {
+    await propose(call, { kind: "untag_resource", name, arn, tagKeys: [plainTag] });
+  }
+  const reply = await propose(call, command);
   auditAbandoned(call.deps, secret);
   return reply;
 };
+
+/** Whether the move succeeds, and makes a version current that the secret's mark does not cover. */
+function bringsBackSecret(
+  { deps }: OperationCall,
+  secret: SecretRecord,
+  command: UpdateVersionStage,
+): boolean {
+  const { label, moveTo } = command;
+  const mark = markIn(secret.tags);
+  if (mark === undefined || label !== currentLabel || moveTo === undefined) return false;
+  const isValid = updateVersionStage(secret, command, deps.clock.now()).ok;
+  return isValid && findVersionMark(deps.group.view, secret, moveTo) !== mark;
+}
 
 /**
  * Whether the request removes AWSPENDING from a version that had no value yet when its rotation was

@@ -18,6 +18,7 @@ import type { SecretRecord, SecretTarget } from "../../secrets/secret.ts";
 import type { Resource } from "../authorization/resource.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
+import { findRetirement } from "../authorization/retired-folders.ts";
 import { isVisible } from "../regions/stand-in.ts";
 import type { CallerInState } from "../requirements.ts";
 import type { StateView } from "../../machine/state-view.ts";
@@ -57,6 +58,12 @@ export function findOwnSecret(call: Call, secretId: string): SecretRecord {
   const secret = findLiveSecret(call, secretId);
   if (isReplica(secret)) throw refuseCall("replica_read_only", {});
   return secret;
+}
+
+/** Throws `secret_retired`. Call it before a new value takes the name of a deleted secret. */
+export function requireUnretired({ deps }: Call, secret: SecretRecord): void {
+  const { folder } = findRetirement(deps.access.known.records, secret) ?? {};
+  if (folder !== undefined) throw refuseCall("secret_retired", { name: secret.name, folder });
 }
 
 export interface LookedUpSecret {

@@ -1,7 +1,7 @@
 // The operations that read one secret, GetSecretValue and DescribeSecret, and GetRandomPassword.
 import { textOf } from "../../../base/bytes.ts";
 import { refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
-import { markIn } from "../../../contract/sensitive.ts";
+import { findVersionMark } from "./version-marks.ts";
 import { describeSecret as describe } from "../../secrets/queries/describe-secret.ts";
 import { defaultPasswordRequest, randomPassword } from "../../secrets/queries/random-password.ts";
 import { isMet, own } from "../requirements.ts";
@@ -118,7 +118,7 @@ export function readVersion(
   call.deps.accessNotes.note(secret, versionId);
   const { arn, name } = secret;
   const versionStages = labels.length === 0 ? undefined : labels;
-  const plain = markIn(secret.tags);
+  const plain = findVersionMark(call.deps.group.view, secret, versionId);
   const facts = { arn, name, versionId, versionStages, createdDate: version.createdAt };
   const response = plain === undefined ? facts : { ...facts, plain };
   // Return the value as it was written, binary or string. Copy the bytes: `plaintext` is wiped.

@@ -21,7 +21,7 @@ import {
   type AuthorizedCall,
 } from "../operation-call.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { findOwnSecret, requireAllowedName } from "./find-secret.ts";
+import { findOwnSecret, requireAllowedName, requireUnretired } from "./find-secret.ts";
 import { ownerOfNew, requireOwner } from "../managed/ownership.ts";
 import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { requireValue, takeValue, sealFor } from "./request-value.ts";
@@ -182,6 +182,7 @@ function requireOwnRotation({ rotation }: SecretRecord, token: string, versionId
  */
 function requirePossibleRetry(call: OperationCall, existing: SecretRecord, token: VersionId): void {
   if (isHiddenTombstone(existing)) return;
+  requireUnretired(call, existing);
   if (existing.deletion !== undefined) throw refuseCall("secret_name_scheduled", {});
   if (!mayBeRetry(existing, token)) throw refuseCall("secret_exists", { name: existing.name });
   requireStoredValue(existing);

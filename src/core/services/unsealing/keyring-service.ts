@@ -18,6 +18,7 @@ import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import type { Freshness, Problem } from "../../../contract/health/finding.ts";
 import { restartProblem } from "./restart-check.ts";
 import { isKeySourceError, type UnsealKeySource } from "./unseal-key-sources.ts";
+import type { JobDeps } from "../background-job.ts";
 import type { KeyringHolder, KeyStatus } from "../deps.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { KeyProgramTest, type KeyProgramTestDeps } from "./key-program-test.ts";
@@ -34,7 +35,7 @@ export interface KeyringServiceDeps extends Pick<KeyProgramTestDeps, "onProgramF
   /** Reports why the node stays sealed, whenever the reason changes. */
   readonly onTrouble: (reason: string) => void;
   /** Receives an unexpected error from a `poll` that the retry timer started. */
-  readonly onFatal: (error: unknown) => void;
+  readonly onJobError: JobDeps["onJobError"];
 }
 
 /** How long a leader waits for its proposed keyring to be applied. A later `poll` retries. */
@@ -162,9 +163,12 @@ export class KeyringService implements KeyringHolder, Disposable {
       if (isDone) this.#failures = 0;
       else this.#rest(record?.sealId);
     } catch (error) {
-      if (!isKeySourceError(error)) throw error;
-      this.#stayLocked(error.message);
       this.#rest(record?.sealId);
+      if (isKeySourceError(error)) this.#stayLocked(error.message);
+      else {
+        this.#stayLocked("unsealing failed with an internal error, which its log names");
+        throw error;
+      }
     }
   }
 
@@ -252,13 +256,15 @@ export class KeyringService implements KeyringHolder, Disposable {
 
   #rest(sealId: string | undefined): void {
     if (this.#will !== "open" || this.#deps.sources.length === 0) return;
-    const { later, entropy, onFatal } = this.#deps;
+    const { later, entropy, onJobError } = this.#deps;
     this.#resting?.stop();
     this.#failures += 1;
     const ms = backoffMs(backoff, this.#failures, 1 - entropy.below(500) / 1_000);
     const stop = later(ms, () => {
       this.#resting = undefined;
-      this.poll().catch(onFatal);
+      this.poll().catch((error: unknown) => {
+        onJobError(error, "unsealing");
+      });
     });
     this.#resting = { sealId, stop };
   }

@@ -65,7 +65,19 @@ export const recordTables = {
     using credentials = keys.from.openField("webhook", webhook.id, webhook.credentials);
     return { ...webhook, credentials: keys.to.sealField("webhook", webhook.id, credentials) };
   }),
-  webhookNames: recordTable("webhook-names", "WebhookNames", "webhooks", "keep"),
+  webhookNames: recordTable("webhook-names", "WebhookNames", "webhookStates", "keep"),
+  webhookProgress: recordTable(
+    "journal-webhook-progress",
+    "WebhookProgress",
+    "webhookStates",
+    "keep",
+  ),
+  webhookConditions: recordTable(
+    "journal-webhook-conditions",
+    "AnnouncedConditions",
+    "webhookStates",
+    "keep",
+  ),
   consoleRevocations: recordTable("console-revocations", "ConsoleRevocations", "signIns", "keep"),
   personName: recordTable("person-name", "PersonName", "signIns", "keep"),
   personUnsent: recordTable("person-unsent", "UnsentPerson", "signIns", "keep"),
@@ -138,7 +150,7 @@ export const kindOfJournal = {
   "journal-history": "history",
   "journal-purged": "history",
   "journal-last-policy": "history",
-  "journal-action": "webhooks",
+  "journal-action": "webhookStates",
 } as const satisfies Readonly<Record<string, StateKind>>;
 
 /** Applications hold ciphertexts of every version, so the material itself must stay as it is. */

@@ -8,7 +8,7 @@ import { protoPath as healthProtoPath } from "grpc-health-check";
 import descriptor from "protobufjs/ext/descriptor.js";
 import { assert } from "../../../base/assert.ts";
 import { once } from "../../../base/once.ts";
-import { packageFolder } from "../../../base/package-folder.ts";
+import { packageFolder, runningExecutable } from "../../../base/package-folder.ts";
 import { decodingOptions } from "../../../contract/public-services.ts";
 
 interface FileDescriptor {
@@ -39,9 +39,12 @@ export const publicPackage = once((): PackageDefinition => {
   return loadSync(files, { includeDirs: [folder], ...decodingOptions });
 });
 
-/** The descriptors are built at the first call: they would add a quarter to the start-up time. */
+/**
+ * The descriptors are built at the first call: they would add a quarter to the start-up time. The
+ * executable cannot wait, because the libraries read .proto files from its unpacked folder.
+ */
 export function addReflection(server: Pick<Server, "addService">): void {
-  let methods: Methods | undefined;
+  let methods = runningExecutable() === undefined ? undefined : buildMethods();
   for (const version of ["v1", "v1alpha"]) {
     const path = `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`;
     const built = (): readonly [Codecs, UntypedHandleCall | undefined] => {

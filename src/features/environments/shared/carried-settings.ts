@@ -8,9 +8,7 @@ import { canonicalJson } from "../../../base/json-object.ts";
 import type { DescribeSecretResponse, Tag } from "../../../generated/public-contract.ts";
 import { plainTag } from "../../../contract/sensitive.ts";
 import type { Protection, Wanted } from "./changes.ts";
-import { findEnvironmentFolders } from "./read-definitions.ts";
-import { foldersIn } from "./load.ts";
-import { isSetting, variablesOf, type FolderSecret, type VariableOrigin } from "./variables.ts";
+import { isSetting, type FolderSecret, type VariableOrigin } from "./variables.ts";
 import type { ApiClient } from "../../../contract/api-client.ts";
 
 /**
@@ -128,31 +126,4 @@ export async function findLostProtection(
     }
   }
   return undefined;
-}
-
-/**
- * Returns a warning if renaming the variable `name` in `folder` leaves overrides behind.
- *
- * Suppose that `shop/prod/` includes `shared/` and overrides its HOST. After `shared/HOST` is
- * renamed to DB_HOST, production gets the inherited DB_HOST and not its own value.
- */
-export async function warnOfStrandedOverrides(
-  client: ApiClient,
-  folder: string,
-  name: string,
-): Promise<string[]> {
-  const stranded: string[] = [];
-  for (const includer of await findEnvironmentFolders(client, { source: folder })) {
-    const folders = foldersIn(await client.getEnvironment({ name: includer, view: "secrets" }));
-    const ownVariables = variablesOf(folders.slice(-1));
-    if (ownVariables.has(name)) stranded.push(includer);
-  }
-  return describeStranded(name, stranded);
-}
-
-export function describeStranded(name: string, stranded: readonly string[]): string[] {
-  if (stranded.length === 0) return [];
-  return [
-    `${name} is overridden in ${stranded.join(", ")}; rename it there too, or the new name gets the inherited value there`,
-  ];
 }

@@ -10,7 +10,6 @@
 // - It changes only the environment's own folder, and never an included one.
 // - It never replaces the value of a rotated or leased secret.
 // - Each change of an existing secret expects the listed version, so no concurrent write is lost.
-// - Unless forced, it rejects a plan that breaks a reference between the values that were read.
 //
 // variable-writes.ts chooses the secret for each value, setting-marks.ts decides which values are
 // marked as settings, value-details.ts plans notes and expiry dates, and planned-folder.ts collects
@@ -93,7 +92,7 @@ export interface Step {
   /** If the action is `cannot`, the only note gives the reason. */
   readonly notes: readonly string[];
   /** Classifies the reason for `cannot`, so that a client can suggest a remedy. */
-  readonly obstacle?: "rotated" | "shared" | "missing" | "reference" | undefined;
+  readonly obstacle?: "rotated" | "shared" | "missing" | undefined;
   /**
    * Says where the variable will be stored or, for `delete` and `cannot`, where it is stored now.
    */
@@ -123,8 +122,11 @@ export interface PlanChoices {
   readonly editsDetails?: boolean;
   /** New secrets get this encryption key. The default is the most common key in the folder. */
   readonly kmsKeyId?: string | undefined;
-  /** If this is true, the planner accepts changes after which a reference would not resolve. */
-  readonly force?: boolean | undefined;
+  /**
+   * If this is true, a variable that would not resolve gets the action `cannot`. Otherwise that is
+   * left to the server's dry run, which also sees the other environments.
+   */
+  readonly rejectsBroken?: boolean | undefined;
 }
 
 /**
@@ -155,7 +157,7 @@ export function planVariableChanges(
     const { notes = [] } = each;
     steps.set(name, isChanged ? { ...step, notes: [...notes, ...step.notes] } : step);
   }
-  if (choices.force !== true) rejectBrokenVariables(steps, folders, planner.foldersAfter);
+  if (choices.rejectsBroken) rejectBrokenVariables(steps, folders, planner.foldersAfter);
   return { steps: [...steps.values()], changes: planner.changes };
 }
 
@@ -173,28 +175,8 @@ function rejectBrokenVariables(
     const action = steps.get(name)?.action ?? "unchanged";
     if (action === "cannot") continue;
     if (action === "unchanged" && brokenBefore.has(name)) continue;
-    steps.set(name, cannot(name, reason, "reference"));
+    steps.set(name, cannot(name, reason));
   }
-}
-
-/**
- * Returns the changes that must not break an environment unless the user gives `--force`.
- *
- * A guarded variable is one that is dangerous to set, such as NODE_OPTIONS. If a batch writes one
- * that the definition does not list under `allow`, the server reports the environment as broken.
- * The result omits such writes, because the plan already warns of them. The user then only has to
- * confirm the plan.
- */
-export function withoutGuarded({
-  changes,
-  prefix,
-  definition,
-}: Pick<Plan & Folder, "changes" | "prefix" | "definition">): Plan["changes"] {
-  return changes.filter(({ name, action }) => {
-    if (action === "delete") return true;
-    const variable = name.slice(prefix.length);
-    return !isGuardedInEnvironment(variable) || definition?.allow.includes(variable) === true;
-  });
 }
 
 function cannot(

@@ -1,23 +1,9 @@
 // Turns the server's account of what a batch of changes does to one environment into messages,
-// called findings. Two kinds of finding need the user's consent. A "break" means that the
-// environment would no longer resolve. A "lock-out" means that a principal who can read the
-// environment now would, or might, be denied afterwards.
-//
-// A client prints each finding after the environment's name, as in "shop/prod/  DB_URL changes".
-//
-// The server shortens long lists, but that never hides the need for consent. If it omits three
-// locked-out readers, the finding "3 more readers may be locked out" is itself a lock-out.
+// called findings. A client prints each after the environment's name, as in "shop/prod/  DB_URL
+// changes". No finding needs a decision: effect-hazards.ts has the outcomes that do.
 import { someOf } from "../../../base/text.ts";
-import { quotedCommand } from "../../../contract/commands/remedy.ts";
-import type { ReachedSync } from "../../../generated/public-contract.ts";
-import type {
-  AffectedEnvironment,
-  AffectedVariable,
-  LockedOutReader,
-} from "./affected-environments.ts";
+import type { AffectedEnvironment, AffectedVariable } from "./affected-environments.ts";
 import type { EffectRow } from "./effect.ts";
-import { isServiceTokenUser } from "../../../base/service-token-names.ts";
-import { shareHolder } from "../../../base/share-holders.ts";
 
 export type Finding = Omit<EffectRow, "label">;
 
@@ -30,56 +16,6 @@ const verbs = [
   { change: "changed", singular: "changes", plural: "change" },
   { change: "may_change", singular: "may change", plural: "may change" },
 ];
-
-export function* describeBreaks(environment: AffectedEnvironment): Generator<Finding> {
-  const { problems, runProblems, protectionProblems, omittedProblems = 0 } = environment;
-  for (const each of problems) yield { kind: "break", text: `would no longer resolve: ${each}` };
-  for (const each of runProblems) {
-    yield { kind: "break", text: `would no longer start with ${quotedCommand("run")}: ${each}` };
-  }
-  for (const { message } of protectionProblems) {
-    yield { kind: "break", text: `is protected, and ${message}` };
-  }
-  if (omittedProblems > 0) {
-    yield { kind: "break", text: `has ${formatCount(omittedProblems, "more problem")}` };
-  }
-}
-
-/** Yields one finding for each secret or folder that some readers lack, and names those readers. */
-export function* describeLockOuts(environment: AffectedEnvironment): Generator<Finding> {
-  const { lockedOut, omittedLockOuts = 0, uncheckedValues } = environment;
-  for (const [needed, readers] of groupByNeed(lockedOut)) {
-    const [first] = readers;
-    const isPlural = readers.length > 1;
-    const who = formatList(readers.map(({ principal, shownName }) => shownName ?? principal));
-    const verb = uncheckedValues ? "may" : "will";
-    // A service token cannot be given a second grant, so only a share lets it in.
-    const hasToken = readers.some(({ principal }) => isServiceTokenUser(principal));
-    const named = isPlural ? "WHO" : first.principal;
-    const holder = hasToken ? shareHolder(environment.shareFolder) : named;
-    const grant = quotedCommand("access grant", holder, "read", first.source);
-    const text = `${who} ${verb} be locked out unless they can also read ${needed}. If they should see it, run ${grant}`;
-    yield { kind: "lock-out", text };
-  }
-  if (omittedLockOuts > 0) {
-    const text = `${formatCount(omittedLockOuts, "more reader")} may be locked out`;
-    yield { kind: "lock-out", text };
-  }
-}
-
-type ReaderGroup = [LockedOutReader, ...LockedOutReader[]];
-
-function groupByNeed(readers: readonly LockedOutReader[]): Map<string, ReaderGroup> {
-  const groups = new Map<string, ReaderGroup>();
-  for (const reader of readers) {
-    // The server names the missing secret only if the caller may describe it.
-    const needed = reader.secret ?? reader.source;
-    const group = groups.get(needed);
-    if (group === undefined) groups.set(needed, [reader]);
-    else group.push(reader);
-  }
-  return groups;
-}
 
 /**
  * Describes the sources that the environment's readers need after the batch and did not need
@@ -100,10 +36,7 @@ export function* describeNewSources(environment: AffectedEnvironment): Generator
         kind: "change",
         text: `now needs ${source}, which is already shared; check that people who have access ${others} can read it too`,
       };
-    } else if (hasUncheckedReaders) {
-      // Any reader that the server did not check could lack the source, so the user must consent.
-      yield { kind: "lock-out", text };
-    } else {
+    } else if (!hasUncheckedReaders) {
       // Even if every present reader has the source, a reader who is added later will need it too.
       const isReported = lockedOut.some((each) => each.source === source);
       if (definition !== "created" && !isReported) yield { kind: "warning", text };
@@ -126,7 +59,6 @@ export function* describeChanges(environment: AffectedEnvironment): Generator<Fi
     yield { kind: "change", text: `${formatList(names)} ${names.length > 1 ? plural : singular}` };
   }
   yield* variables.filter(hasDetails).map(describeVariable);
-  for (const text of environment.movedDatabases) yield { kind: "warning", text };
   if (omittedVariables > 0) {
     yield { kind: "change", text: `${formatCount(omittedVariables, "more variable")} may change` };
   }
@@ -137,35 +69,26 @@ export function* describeChanges(environment: AffectedEnvironment): Generator<Fi
 }
 
 export function* describeSyncs({ syncs }: AffectedEnvironment): Generator<Finding> {
-  for (const sync of syncs) {
-    const { name, destination, isStopped, deleted } = sync;
+  for (const { name, destination, isStopped, deleted, problem, exposed } of syncs) {
+    // A hazard already says what becomes of this sync.
+    if (problem !== undefined || exposed.length > 0) continue;
     const deletions = deleted.length > 0 ? `, and deletes ${formatList(deleted)} there` : "";
     const text = isStopped
-      ? `the sync ${name} has stopped, so ${destination} does not get this change yet`
+      ? `the sync ${name} has stopped, so ${destination} gets this change only once it goes on`
       : `the sync ${name} copies this change to ${destination}${deletions}`;
     yield { kind: "change", text };
-    for (const each of describeCrossings(sync)) yield { kind: "warning", text: each };
-  }
-}
-
-function* describeCrossings({ name, exposed, dropped }: ReachedSync): Generator<string> {
-  if (exposed.length > 0) {
-    yield `the sync ${name} will copy ${formatList(exposed)}, although it leaves out a variable that this change removes`;
-  }
-  if (dropped.length > 0) {
-    yield `the sync ${name} will not copy ${formatList(dropped)}, because it selects variables by name`;
   }
 }
 
 function describeVariable(variable: AffectedVariable): Finding {
-  const { name, change, cut, staysWith } = variable;
+  const { name, change, staysWith } = variable;
   const verb = verbs.find((each) => each.change === change);
   const details = describeDetails(variable);
   const clauses = verb === undefined ? details : [verb.singular, ...details];
-  // The user is warned if the variable ignores an override, or if it stops referring to a rotated
-  // secret and so will miss the next password.
-  const isHarmful = staysWith.length > 0 || cut.some(({ isRotated }) => isRotated);
-  return { kind: isHarmful ? "warning" : "change", text: `${name} ${clauses.join(", and ")}` };
+  return {
+    kind: staysWith.length > 0 ? "warning" : "change",
+    text: `${name} ${clauses.join(", and ")}`,
+  };
 }
 
 /**
@@ -196,6 +119,10 @@ function describeDetails(variable: AffectedVariable): string[] {
     );
   }
   return details;
+}
+
+export function describeProtection(folder: string): string {
+  return `${folder} gets protection: the server rejects a write that would remove or break a variable.`;
 }
 
 export function formatCount(count: number, noun: string): string {

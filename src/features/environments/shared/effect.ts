@@ -6,20 +6,15 @@
 //   12 previews    DB_URL changes
 //   1 environment  that you may not see may also change
 //
-// Every break gives a row that needs the user's consent. So does every lock-out, unless a share
-// that the client is about to create prevents it. Environments that the server could not check get
-// a row too, so that they are not mistaken for unaffected ones.
-//
-// effect-findings.ts words the findings for one environment. This file selects and groups them.
+// Environments that the server could not check get a row too, so that they are not mistaken for
+// unaffected ones. effect-findings.ts words the findings for one environment, and this file selects
+// and groups them. The hazards are not among the rows: effect-hazards.ts finds them.
 import type { BatchEffect } from "../../../generated/public-contract.ts";
 import {
-  describeBreaks,
   describeChanges,
-  describeLockOuts,
   describeNewSources,
   describeSyncs,
   formatCount,
-  formatList,
   hasDetails,
   type Finding,
 } from "./effect-findings.ts";
@@ -28,16 +23,15 @@ import {
   withPlannedShares,
   type AffectedEnvironment,
 } from "./affected-environments.ts";
+import { describeAccess } from "./access-effects.ts";
 import type { Share } from "./shares.ts";
 
 export interface EffectRow {
   /** The label names an environment, or a group such as `12 previews`. */
   readonly label: string;
   readonly text: string;
-  /**
-   * A `break` or a `lock-out` needs the user's consent. A `warning` describes possible later harm.
-   */
-  readonly kind: "change" | "warning" | "lock-out" | "break";
+  /** A `warning` describes something that the user may not expect. */
+  readonly kind: "change" | "warning";
 }
 
 export interface EffectContext {
@@ -59,19 +53,16 @@ export interface EffectContext {
 interface Group extends Finding {
   /** A group of previews has this folder in common, such as `shop/previews/`. */
   readonly shareFolder: string;
-  readonly labels: string[];
+  readonly labels: Set<string>;
 }
 
 const maxLabelWidth = 40;
 
 export function effectRows(effect: BatchEffect, context: EffectContext = {}): readonly EffectRow[] {
-  const { hiddenEnvironments: hidden = 0 } = effect;
   const environments = withPlannedShares(affectedEnvironments(effect), context.shares);
   return [
     ...labelGroups(groupFindings(environments, context)),
     ...describeHidden(effect),
-    ...describeHiddenSyncs(effect),
-    ...warnOfHiddenReaders(environments, hidden),
     ...describeOmitted(effect),
   ];
 }
@@ -85,16 +76,15 @@ function groupFindings(
   for (const environment of environments) {
     const { label, shareFolder, isPreview } = environment;
     const findings = [
-      ...describeBreaks(environment),
       ...describeUnlistedChanges(environment, context),
       ...describeSyncs(environment),
-      ...describeLockOuts(environment),
       ...describeNewSources(environment),
+      ...describeAccess(environment),
     ];
     for (const finding of findings) {
       const key = `${isPreview ? shareFolder : label} ${finding.text}`;
-      const group = groups.get(key) ?? { ...finding, shareFolder, labels: [] };
-      group.labels.push(label);
+      const group = groups.get(key) ?? { ...finding, shareFolder, labels: new Set() };
+      group.labels.add(label);
       groups.set(key, group);
     }
   }
@@ -106,11 +96,11 @@ function groupFindings(
  * shop/previews/` if more than one application has such a group.
  */
 function labelGroups(groups: readonly Group[]): EffectRow[] {
-  const merged = groups.filter(({ labels }) => labels.length > 1);
+  const merged = groups.filter(({ labels }) => labels.size > 1);
   const spansApplications = new Set(merged.map(({ shareFolder }) => shareFolder)).size > 1;
   return groups.map(({ labels, shareFolder, kind, text }) => {
     const which = spansApplications ? `in ${shareFolder}` : "previews";
-    const label = labels.length > 1 ? `${labels.length} ${which}` : labels.join();
+    const label = labels.size > 1 ? `${labels.size} ${which}` : [...labels].join();
     return { label, kind, text };
   });
 }
@@ -131,36 +121,14 @@ function describeUnlistedChanges(
   return describeChanges({ ...environment, variables });
 }
 
-/** Describes a hidden environment that would still resolve, but whose protection objects. */
-export const hiddenLoss = "that you may not see would lose a variable or lock a reader out";
-
 function describeHidden(effect: BatchEffect): EffectRow[] {
-  const {
-    hiddenEnvironments = 0,
-    hiddenBreaks,
-    hiddenRunBreaks = 0,
-    unlistedProtectedBreaks = 0,
-  } = effect;
+  const { hiddenEnvironments = 0, hiddenBreaks, hiddenRunBreaks = 0 } = effect;
   // The server checks a proposal against hidden environments only for a caller who may decide it.
   if (hiddenBreaks === undefined) {
-    return countRow(hiddenEnvironments, "that you may not see: not checked", "change");
+    return countRow(hiddenEnvironments, "that you may not see: not checked");
   }
-  const stopped = hiddenBreaks + hiddenRunBreaks;
-  const losing = Math.max(0, unlistedProtectedBreaks - stopped);
-  return [
-    ...countRow(stopped, "that you may not see would stop working", "break"),
-    ...countRow(losing, hiddenLoss, "break"),
-    ...countRow(
-      hiddenEnvironments - stopped - losing,
-      "that you may not see may also change",
-      "change",
-    ),
-  ];
-}
-
-function describeHiddenSyncs({ hiddenSyncCrossings: count = 0 }: BatchEffect): EffectRow[] {
-  const text = "that you may not see might copy only one of a removed and an added variable";
-  return count === 0 ? [] : [{ kind: "warning", label: formatCount(count, "sync"), text }];
+  const harmed = Math.max(hiddenBreaks + hiddenRunBreaks, effect.unlistedProtectedBreaks ?? 0);
+  return countRow(hiddenEnvironments - harmed, "that you may not see may also change");
 }
 
 function describeOmitted({
@@ -171,36 +139,16 @@ function describeOmitted({
     ...countRow(
       omitted - unchecked,
       "also affected: checked for failures, but the details are too many to list",
-      "change",
     ),
     ...countRow(
       unchecked,
       "may also change or stop working: not checked, because it cannot be evaluated now or the change affects too much",
-      "change",
     ),
   ];
 }
 
-function countRow(count: number, text: string, kind: EffectRow["kind"]): EffectRow[] {
-  return count > 0 ? [{ label: formatCount(count, "environment"), text, kind }] : [];
-}
-
-/**
- * Warns of possible lock-outs in the environments that the caller may not see.
- *
- * If `shared/SMTP_URL` starts to refer to `keys/MAIL`, a hidden environment that includes `shared/`
- * inherits that reference, and its readers need `keys/MAIL` too. A newly included folder needs no
- * warning, because includes are not inherited.
- */
-function warnOfHiddenReaders(
-  environments: readonly AffectedEnvironment[],
-  hiddenCount: number,
-): EffectRow[] {
-  const sources = environments.flatMap(({ newSources }) => newSources.map(({ source }) => source));
-  const secrets = [...new Set(sources.filter((each) => !each.endsWith("/")))];
-  if (hiddenCount === 0 || secrets.length === 0) return [];
-  const text = `readers may also need ${formatList(secrets)}, with a share for each environment`;
-  return [{ label: formatCount(hiddenCount, "environment"), text, kind: "lock-out" }];
+function countRow(count: number, text: string): EffectRow[] {
+  return count > 0 ? [{ label: formatCount(count, "environment"), text, kind: "change" }] : [];
 }
 
 /** Formats the rows in two columns for a terminal. Consecutive rows show their label only once. */
@@ -211,10 +159,6 @@ export function effectLines(rows: readonly EffectRow[]): readonly string[] {
     const shownLabel = label === rows[index - 1]?.label ? "" : label;
     return `${shownLabel.padEnd(width)}  ${text}`;
   });
-}
-
-export function needsConsent(rows: readonly EffectRow[]): boolean {
-  return rows.some(({ kind }) => kind === "break" || kind === "lock-out");
 }
 
 /**
@@ -267,25 +211,4 @@ export function lockedOutIn(effect: BatchEffect, context: EffectContext = {}): s
   const environments = withPlannedShares(affectedEnvironments(effect), context.shares);
   const lockOuts = environments.flatMap(({ lockedOut }) => lockedOut);
   return [...new Set(lockOuts.map(({ principal }) => principal))];
-}
-
-/**
- * Returns what a user must type to override protection, or undefined if no protected environment
- * would reject the batch once the planned shares exist.
- */
-export function findOverrideWord(
-  effect: BatchEffect,
-  context: EffectContext = {},
-): string | undefined {
-  const environments = withPlannedShares(affectedEnvironments(effect), context.shares);
-  const stopped = environments.filter(
-    (each) => each.isProtected && [...describeBreaks(each)].length > 0,
-  );
-  const count = stopped.length + (effect.unlistedProtectedBreaks ?? 0);
-  return count === 0 ? undefined : overrideWord(count === 1 ? stopped[0]?.home : undefined);
-}
-
-/** The word is a name such as `shop/prod`, unless the environment is hidden or one of several. */
-export function overrideWord(environment: string | undefined): string {
-  return environment?.replace(/\/$/, "") ?? "override";
 }

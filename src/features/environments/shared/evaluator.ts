@@ -47,7 +47,8 @@ type Chain = readonly string[];
  * Describes a secret that the caller supplies. If the caller omits `value`, the evaluator inserts
  * an empty string and continues. A caller can thus check the other references without this secret.
  */
-export interface Stored extends Pick<FolderSecret, "name" | "value" | "mark"> {
+export interface Stored extends Pick<FolderSecret, "name" | "value"> {
+  readonly mark?: string | undefined;
   /**
    * If this is true, the server has already resolved the value, and the evaluator does not look for
    * references in it.

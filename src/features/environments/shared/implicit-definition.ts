@@ -3,10 +3,11 @@
 // which show what changes. For example, `shop/prod/worker/` stays plain while `shop/prod/` is an
 // environment, because a definition would take the worker's variables out of production.
 import { codeOf, type ApiClient } from "../../../contract/api-client.ts";
+import { pagesOf } from "../../../contract/pages.ts";
 import type { BatchEffect } from "../../../generated/public-contract.ts";
 import type { LoadedFolder } from "./load.ts";
 import { planFirstDefinitions } from "./plan-definition.ts";
-import { enclosingFolders } from "./reach.ts";
+import { enclosingFolders, maxDetailed } from "./reach.ts";
 import { emptyDefinition, fetchDefinitions, type Change } from "./read-definitions.ts";
 
 /** The write needs none of the calls in this file, so these errors only skip the definition. */
@@ -36,6 +37,7 @@ export async function planImplicitDefinition(
     const change = typeof changes === "string" ? undefined : changes[0];
     // A deleted definition would come back with its protection and its syncs.
     if (change?.action !== "create" || (await isNested(client, home))) return undefined;
+    if (await isWidelyIncluded(client, home)) return undefined;
     const { effect } = await client.changeSecrets({
       changes: [change],
       dryRun: true,
@@ -55,6 +57,16 @@ async function isNested(client: ApiClient, folder: string): Promise<boolean> {
     if ((await fetchDefinitions(client, { prefix: outer })).has(outer)) return true;
   }
   return (await fetchDefinitions(client, { prefix: folder })).size > 0;
+}
+
+/** The dry run would take seconds at every write, and its effect would never be complete. */
+async function isWidelyIncluded(client: ApiClient, source: string): Promise<boolean> {
+  let count = 0;
+  for await (const page of pagesOf((nextToken) => client.listEnvironments({ source, nextToken }))) {
+    count += page.environments.length;
+    if (count >= maxDetailed) return true;
+  }
+  return false;
 }
 
 /** An environment that the caller may not see could be one that has the folder. */

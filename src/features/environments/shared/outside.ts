@@ -1,9 +1,7 @@
 // Completes a plan whose new values refer to secrets outside the environment.
 //
-// Suppose that a user sets SMTP_URL to a value that contains `{{holdfast:keys/MAIL}}`. The plan
-// must reject the value if `keys/MAIL` does not exist, because a mistyped name would stop `run` for
-// every reader. The plan must also add `keys/MAIL` to the definition's `uses`, or the server would
-// not follow the reference.
+// Suppose that a user sets SMTP_URL to a value with `{{holdfast:keys/MAIL}}`. The plan must
+// add `keys/MAIL` to the definition's `uses`, or the server would not follow the reference.
 import type { Plan, Step } from "./changes.ts";
 import { definitionName, definitionText } from "../../../contract/environment-definition.ts";
 import { batchLimits } from "../../../contract/batch-limits.ts";
@@ -14,9 +12,6 @@ import type { LoadedFolder } from "./load.ts";
 import { emptyDefinition, type Change } from "./read-definitions.ts";
 import type { Content } from "./variables.ts";
 
-/** Says whether a secret exists. `hidden` means that the caller is not allowed to find out. */
-export type Presence = "found" | "missing" | "hidden";
-
 /** Returns the secrets outside `folders` to which a value refers by name. ARNs are left out. */
 export function outsideReferences(
   value: Content | undefined,
@@ -26,28 +21,6 @@ export function outsideReferences(
   const ignoredPrefixes = ["./", "arn:", ...folders];
   const ids = referencesIn(value).map(({ secretId }) => secretId);
   return ids.filter((id) => !ignoredPrefixes.some((prefix) => id.startsWith(prefix)));
-}
-
-/**
- * Rejects a step if its value refers to a missing secret, and adds a note if it refers to a hidden
- * one. The caller looks up the names from `outsideReferences`, and passes the results in
- * `presences`.
- */
-export function withOutsideChecked(
-  step: Step,
-  value: Content | undefined,
-  presences: ReadonlyMap<string, Presence | undefined>,
-): Step {
-  if (["cannot", "unchanged"].includes(step.action)) return step;
-  const ids = outsideReferences(value, []);
-  const missing = ids.find((id) => presences.get(id) === "missing");
-  if (missing !== undefined) {
-    const notes = [`it refers to ${missing}, which does not exist`];
-    return { name: step.name, action: "cannot", notes, obstacle: "reference" };
-  }
-  const hidden = ids.find((id) => presences.get(id) === "hidden");
-  if (hidden === undefined) return step;
-  return { ...step, notes: [...step.notes, `it refers to ${hidden}, which you cannot see`] };
 }
 
 /**

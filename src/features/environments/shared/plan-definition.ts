@@ -21,6 +21,9 @@ import {
   definitionText,
   type Definition,
 } from "../../../contract/environment-definition.ts";
+import { hazard, type Hazard } from "../../../contract/hazards.ts";
+import { foldersIn } from "./load.ts";
+import { hasUsualName } from "./stages.ts";
 import { hasVariables } from "./variables.ts";
 import { someOf } from "../../../base/text.ts";
 import type { ApiClient } from "../../../contract/api-client.ts";
@@ -34,8 +37,8 @@ export interface DefinitionPlan {
   readonly changes: readonly Change[];
   /** The remarks describe consequences that the author of the change may not expect. */
   readonly remarks: readonly string[];
-  /** This is true if other environments would lose variables. */
-  readonly needsConsent: boolean;
+  /** The effect of the changes may have further hazards. */
+  readonly hazards: readonly Hazard[];
 }
 
 /** Returns the change that stores `wanted`, whether or not the folder has a definition already. */
@@ -54,10 +57,11 @@ export async function planDefinition(
   wanted: Definition,
 ): Promise<DefinitionPlan> {
   const change = await definitionChange(subject, wanted);
-  const losses = await warnOfLostVariables(subject);
-  const staleIncludes = await warnOfCopiedIncludes(subject, wanted);
-  const remarks = [...losses, ...staleIncludes];
-  return { changes: [change], remarks, needsConsent: losses.length > 0 };
+  const hazards = [
+    ...(await findLostVariables(subject)),
+    ...(await findSubfolders(subject, wanted)),
+  ];
+  return { changes: [change], remarks: await warnOfCopiedIncludes(subject, wanted), hazards };
 }
 
 type Deletion =
@@ -207,16 +211,16 @@ async function readIncludes(client: ApiClient, name: string): Promise<readonly s
 }
 
 /**
- * Warns if a folder's first definition takes variables away from other environments. The secrets of
+ * A folder's first definition can take variables away from other environments. The secrets of
  * `shop/prod/worker/` belong to `shop/prod/` only until that subfolder gets its own definition.
  * Then `shop/prod/` loses them, and so does every environment that includes `shop/prod/`.
  */
-async function warnOfLostVariables({
+async function findLostVariables({
   client,
   home,
   definition,
   folders,
-}: DefinitionSubject): Promise<readonly string[]> {
+}: DefinitionSubject): Promise<readonly Hazard[]> {
   const own = folders.at(-1)?.secrets.filter(hasVariables) ?? [];
   if (definition !== undefined || own.length === 0) return [];
   const losers: string[] = [];
@@ -231,9 +235,33 @@ async function warnOfLostVariables({
     }
   }
   if (losers.length === 0) return [];
-  return [
-    `Once ${home} is an environment of its own, ${someOf(losers)} will no longer get variables from ${someOf(own.map(({ name }) => name))}.`,
-  ];
+  const secrets = someOf(own.map(({ name }) => name));
+  return [hazard("variables_taken_away", { folder: home, losers: someOf(losers), secrets })];
+}
+
+/**
+ * Including `shared/` also brings in `shared/prod/KEY`, unless `shared/prod/` is an environment. If
+ * the included folder is an environment, a subfolder such as `db/` is a known part of it.
+ */
+async function findSubfolders(
+  { client, home, definition, folders }: DefinitionSubject,
+  { include }: Definition,
+): Promise<readonly Hazard[]> {
+  const place = { environment: home, isProtected: folders.at(-1)?.isProtected };
+  const hazards: Hazard[] = [];
+  for (const source of include.filter((each) => definition?.include.includes(each) !== true)) {
+    const alone = { name: source, folders: [source], view: "secrets" };
+    const loaded = await ignoreErrorCodes(["access_denied"], client.getEnvironment(alone));
+    const { secrets = [], definition: own } = (loaded && foldersIn(loaded).at(-1)) ?? {};
+    const nested = await findEnvironmentFolders(client, { prefix: source });
+    const inner = new Set(secrets.filter(hasVariables).map(({ name }) => folderOf(name)));
+    const found = [...inner]
+      .filter((each) => each !== source && (own === undefined || hasUsualName(each)))
+      .filter((each) => !nested.some((it) => it !== source && each.startsWith(it)));
+    if (found.length === 0) continue;
+    hazards.push(hazard("subfolder_included", { ...place, source, subfolders: someOf(found) }));
+  }
+  return hazards;
 }
 
 /** Returns `shop/` for `shop/prod/`, and the empty string for a top-level folder. */

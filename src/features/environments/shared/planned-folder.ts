@@ -52,7 +52,7 @@ export class PlannedFolder {
 
   /** Returns the planned state of a secret. A secret that does not exist yet has only a name. */
   get(name: string): FolderSecret {
-    return this.#after.get(name) ?? { name };
+    return this.#after.get(name) ?? { name, mark: undefined };
   }
 
   put(secret: FolderSecret): void {

@@ -5,7 +5,6 @@
 // that production uses its own password. If a reference cannot be rewritten, the variable is
 // rejected.
 import { addressIn } from "../../../contract/connection-text.ts";
-import { looksLikeSetting } from "../../../contract/obvious-settings.ts";
 import { autoMark } from "../../../contract/sensitive.ts";
 import { scopeOf } from "./binding.ts";
 import type { Wanted } from "./changes.ts";
@@ -28,17 +27,11 @@ export function preparePromotion(
   if (secret.isRotated === true) {
     return { reason: `it comes from ${secret.name}, which is rotated; a copy would soon be dead` };
   }
-  // A user can mark a secret as a setting, which Holdfast shows without masking. A promotion does
-  // not copy such a manual mark. The marked value may be a placeholder such as `changeme`, and the
-  // mark would stay when a real credential replaces that value in the destination.
   const isMarkedManually =
     secret.mark !== undefined && secret.mark !== autoMark && isSetting(variable);
-  const isObviousSetting = typeof value === "string" && looksLikeSetting(variable.name, value);
   const notes: string[] = [];
-  if (isMarkedManually && !isObviousSetting) {
-    notes.push("the copy is not marked as a non-secret setting, although the original is");
-  }
-  if (typeof value !== "string") return { like: variable, value, notes };
+  const copy = { like: variable, notes, ...(isMarkedManually && { isSetting: true }) };
+  if (typeof value !== "string") return { ...copy, value };
 
   // A developer's reference to production does not resolve in dev, but would in production.
   const { findObjection } = scopeOf(folders, new Map());
@@ -54,7 +47,7 @@ export function preparePromotion(
     return { reason: `it would still refer to ${remaining}; write that as {{holdfast:./NAME}}` };
   }
   // The plan shows a setting's value, because a host or a mode is often wrong for the destination.
-  if (key === undefined && isObviousSetting && isSetting(variable)) {
+  if (key === undefined && isSetting(variable)) {
     notes.push(`= ${relative.slice(0, maxShownLength)}`);
   }
   for (const name of referencesInto(value, from)) {
@@ -67,7 +60,7 @@ export function preparePromotion(
       "check this URL: it still has the original environment's host and database, but its references now take the destination's values",
     );
   }
-  return { like: variable, value: relative, notes };
+  return { ...copy, value: relative };
 }
 
 /** Returns whether the value is a connection URL whose host is written out and not a reference. */

@@ -7,6 +7,12 @@
 import type { Definition } from "../../../contract/environment-definition.ts";
 
 /**
+ * An effect describes at most this many environments. Of the further ones that are not protected,
+ * a plain write checks only the names. See docs/reference/limits.md.
+ */
+export const maxDetailed = 200;
+
+/**
  * Returns the folders that a change of the secrets `names` reaches, with or without a definition.
  * `dependentsOf` must return the environments that include or use any of the given sources.
  */

@@ -4,9 +4,12 @@
 // follow it. The plan is then judged by its outcome: no other variable may get another value, also
 // in an environment that only includes a renamed one. A reference that would stop resolving is left
 // to the server's check of the batch, which also sees the environments that the caller may not.
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import { hazard, type Hazard } from "../../../contract/hazards.ts";
+import { pagesOf } from "../../../contract/pages.ts";
 import { ResolveError, nameOf } from "../../../contract/references.ts";
 import type { SecretChange } from "../../../generated/public-contract.ts";
-import { describeStranded, prepareRename, protectRestored } from "./carried-settings.ts";
+import { prepareRename, protectRestored } from "./carried-settings.ts";
 import { isSameContent, planVariableChanges, type Wanted } from "./changes.ts";
 import { createRenderer } from "./links.ts";
 import { foldersIn } from "./load.ts";
@@ -37,6 +40,8 @@ export interface RenamePlan {
   readonly wanted: ReadonlyMap<string, Wishes>;
   readonly changes: readonly SecretChange[];
   readonly warnings: readonly string[];
+  /** The effect of the changes may have further hazards. */
+  readonly hazards: readonly Hazard[];
 }
 
 export interface RenameRefusal {
@@ -54,8 +59,7 @@ export async function planRename(
   targets: readonly RenameTarget[],
   rename: Rename,
 ): Promise<RenamePlan | RenameRefusal> {
-  // The planner sees one environment at a time, so it would take an inherited new name for a break.
-  const choices = { marksSettings: true, force: true };
+  const choices = { marksSettings: true };
   const edits = targets.flatMap(
     ({ folders, staged = new Map() }) => planVariableChanges(folders, staged, choices).changes,
   );
@@ -108,7 +112,30 @@ export async function planRename(
       overrider,
     };
   }
-  return { wanted, changes, warnings: warnOfOverrides(includers, homes, rename) };
+  const hazards = await findOlderGrants(client, wanted, rename);
+  return { wanted, changes, hazards, warnings: warnOfClash(includers, homes, rename) };
+}
+
+/** Finds the grants on exactly the new secrets, as far as the caller may list them. */
+async function findOlderGrants(
+  client: ApiClient,
+  wanted: RenamePlan["wanted"],
+  { to }: Rename,
+): Promise<Hazard[]> {
+  const hazards: Hazard[] = [];
+  for (const [folder, wishes] of wanted) {
+    if (!wishes.has(to)) continue;
+    const name = folder + to;
+    const listing = pagesOf((nextToken) => client.listGrants({ prefix: name, nextToken }));
+    const pages = await ignoreErrorCodes(["access_denied"], Array.fromAsync(listing));
+    for (const { prefix, level, holder = "WHO" } of pages?.flatMap(({ grants }) => grants) ?? []) {
+      if (prefix !== name) continue;
+      const revocation = quotedCommand("access revoke", holder, name);
+      const grant = `${level} to ${holder}`;
+      hazards.push(hazard("older_grant_applies", { name, grant, revocation }));
+    }
+  }
+  return hazards;
 }
 
 function originsOf(folders: readonly Folder[], name: string): readonly VariableOrigin[] {
@@ -184,7 +211,14 @@ function withChanges(folders: readonly Folder[], changes: readonly SecretChange[
       if (before === undefined && !isNewHere) continue;
       const value = versions?.[0]?.secretString ?? versions?.[0]?.secretBinary ?? before?.value;
       const versionId = before?.versionId ?? unsaved;
-      secrets.set(name, { ...before, name, versionId, value, isDeleted: action === "delete" });
+      secrets.set(name, {
+        mark: undefined,
+        ...before,
+        name,
+        versionId,
+        value,
+        isDeleted: action === "delete",
+      });
     }
     return { ...folder, secrets: [...secrets.values()] };
   });
@@ -257,17 +291,13 @@ function resolveAll(folders: readonly Folder[]): ReadonlyMap<string, Content> {
   return values;
 }
 
-function warnOfOverrides(
+function warnOfClash(
   includers: readonly (readonly Folder[])[],
   homes: readonly string[],
-  { from, to }: Rename,
+  { to }: Rename,
 ): string[] {
-  const findHolders = (name: string): string[] => {
-    const all = includers.flatMap((folders) => variablesOf(folders).get(name)?.prefix ?? []);
-    return [...new Set(all)].filter((prefix) => !homes.includes(prefix));
-  };
-  const holders = findHolders(to);
-  const stranded = findHolders(from).filter((prefix) => !holders.includes(prefix));
+  const all = includers.flatMap((folders) => variablesOf(folders).get(to)?.prefix ?? []);
+  const holders = [...new Set(all)].filter((prefix) => !homes.includes(prefix));
   const clash = `${to} is also set in ${holders.join(", ")}; check which value programs get there`;
-  return [...describeStranded(from, stranded), ...(holders.length > 0 ? [clash] : [])];
+  return holders.length > 0 ? [clash] : [];
 }

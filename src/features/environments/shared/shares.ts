@@ -1,4 +1,4 @@
-// Offers, makes and ends the shares of an environment's sources, for the command line and the
+// Offers and makes the shares of an environment's sources, for the command line and the
 // console. A source is a folder that the environment includes, or a secret that it lists under
 // `uses`. A share opens a source to the environment's readers, that is, to everyone who has a grant
 // on the environment. The server decides which shares are needed, and who may make them.
@@ -8,20 +8,13 @@
 // 2. `planShares` checks whether this user can share it, and changes nothing.
 // 3. `withShares` makes the share, and then saves the definition. In that order, no reader is
 //    denied in between. If saving fails, the share is rolled back.
-// 4. When a later change removes the include, `findObsoleteShares` finds the share, so that the
-//    user can end it.
-import type { BatchEffect, GrantDescription } from "../../../generated/public-contract.ts";
+// 4. When a later change removes the include, the server ends the share.
+import type { GrantDescription } from "../../../generated/public-contract.ts";
 import { assert } from "../../../base/assert.ts";
 import { commandLine } from "../../../contract/commands/remedy.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 import { folderOfReaders, sharedFolderOf, shareHolder } from "../../../base/share-holders.ts";
-import {
-  fetchDefinitions,
-  findEnvironmentFolders,
-  ignoreErrorCodes,
-  type Change,
-} from "./read-definitions.ts";
-import type { Definition } from "../../../contract/environment-definition.ts";
+import { findEnvironmentFolders, ignoreErrorCodes, type Change } from "./read-definitions.ts";
 import type { ApiClient } from "../../../contract/api-client.ts";
 
 export interface Share {
@@ -159,7 +152,7 @@ async function isAllowed(client: ApiClient, action: string, resource: string): P
 }
 
 function requestFor({ folder, target }: Pick<PossibleShare, "folder" | "target">) {
-  return { holder: shareHolder(folder), level: "read", prefix: target } as const;
+  return { holder: shareHolder(folder), level: "read", prefix: target, whileNeeded: true } as const;
 }
 
 /**
@@ -178,7 +171,7 @@ export async function withShares<Result>(
   const attempted = new Map<PossibleShare, readonly StoredShare[]>();
   try {
     for (const share of shares) {
-      const ofReaders = await listShares(client, { holder: shareHolder(share.folder) });
+      const ofReaders = await listShares(client, shareHolder(share.folder));
       const earlier = ofReaders.filter(({ source }) => source === share.source);
       // Record the attempt first, because a PutGrant that fails may still have been applied.
       attempted.set(share, earlier);
@@ -220,14 +213,11 @@ function secondsUntil(time: number): number {
   return Math.max(1, Math.floor((time - Date.now()) / 1_000));
 }
 
-/** Lists the matching shares that the caller may see. A denial ends the list without an error. */
-async function listShares(
-  client: ApiClient,
-  filter: Readonly<Partial<Record<"holder" | "readersOf", string>>>,
-): Promise<readonly StoredShare[]> {
+/** Lists the holder's shares that the caller may see. A denial ends the list without an error. */
+async function listShares(client: ApiClient, holder: string): Promise<readonly StoredShare[]> {
   const shares: StoredShare[] = [];
   const readPages = async (): Promise<void> => {
-    const pages = pagesOf((nextToken) => client.listGrants({ ...filter, nextToken }));
+    const pages = pagesOf((nextToken) => client.listGrants({ holder, nextToken }));
     for await (const { grants } of pages) {
       shares.push(...grants.flatMap((grant) => parseShare(grant) ?? []));
     }
@@ -247,110 +237,4 @@ function parseShare({
   if (folder === undefined) return undefined;
   assert(prefix !== undefined && level !== undefined, "a listed share has a source and a level");
   return { folder, source: prefix, level, expiresDate };
-}
-
-/**
- * Finds the shares that become unnecessary when an environment's definition changes from `before`
- * to `after`, or is deleted. For example, `shop/prod/` stops including `shared/`. The share of
- * `shared/` with the readers of `shop/prod/` is then unnecessary, unless an environment at or below
- * `shop/prod/` still has a source in `shared/`.
- *
- * Preview environments such as `shop/previews/42/` all rely on shares with the readers of
- * `shop/previews/`. This function returns such a share only if the caller may end it.
- */
-export async function findObsoleteShares(
-  client: ApiClient,
-  environment: string,
-  before: Definition,
-  after: Definition | undefined,
-): Promise<(Share & { readonly mayEnd: boolean })[]> {
-  const shares = await listShares(client, { readersOf: environment });
-  const obsolete = [];
-  for (const folder of new Set([environment, sharedFolderOf(environment)])) {
-    const ofFolder = shares.filter((each) => each.folder === folder);
-    if (ofFolder.length === 0) continue;
-    const inside = await ignoreErrorCodes(
-      ["access_denied"],
-      fetchDefinitions(client, { prefix: folder }),
-    );
-    const others = [...(inside ?? [])].flatMap(([name, each]) =>
-      name === environment ? [] : each,
-    );
-    const neededBefore = await listSources(client, [before]);
-    const neededAfter = await listSources(client, others.concat(after ?? []));
-    for (const source of new Set(ofFolder.map((each) => each.source))) {
-      const isOpened = (each: string): boolean =>
-        source.endsWith("/") ? each.startsWith(source) : each === source;
-      if (neededAfter.some(isOpened) || !neededBefore.some(isOpened)) continue;
-      const mayEnd = await isAllowed(client, "holdfast:DeleteGrant", source);
-      if (mayEnd || folder === environment) obsolete.push({ folder, source, mayEnd });
-    }
-  }
-  return obsolete;
-}
-
-/**
- * Lists the folders that the definitions include, and the secrets that they use. If an included
- * folder is an environment, the secrets that it uses count too, because its values refer to them.
- */
-async function listSources(
-  client: ApiClient,
-  definitions: readonly Definition[],
-): Promise<string[]> {
-  const sources = definitions.flatMap(({ uses }) => uses);
-  for (const prefix of new Set(definitions.flatMap(({ include }) => include))) {
-    const found = await ignoreErrorCodes(["access_denied"], fetchDefinitions(client, { prefix }));
-    sources.push(prefix, ...(found?.get(prefix)?.uses ?? []));
-  }
-  return sources;
-}
-
-/** Revokes the share, and returns the server's warnings. */
-export async function endShare(
-  client: ApiClient,
-  { folder, source }: Share,
-): Promise<readonly string[]> {
-  return (await client.deleteGrant({ holder: shareHolder(folder), prefix: source })).warnings;
-}
-
-/**
- * Warns of the existing shares that apply to a new environment. A share refers to folders by name,
- * so it can be older than the environment. It may open another source to the environment's readers,
- * or open the environment to the readers of another folder.
- */
-export async function describeExistingShares(
-  client: ApiClient,
-  environment: string,
-): Promise<string[]> {
-  const shares = await listShares(client, { readersOf: "*" });
-  return shares.flatMap((share) => {
-    const { folder, source, level } = share;
-    const ending = `through an existing share. To end it: ${unshareCommand(share)}`;
-    if (folder === environment) {
-      return `The readers of ${environment} can also ${level} ${source} ${ending}`;
-    }
-    const opensEnvironment =
-      source === "*" || (source.endsWith("/") && environment.startsWith(source));
-    return opensEnvironment && !environment.startsWith(folder)
-      ? `The readers of ${folder} can also ${level} ${environment} ${ending}`
-      : [];
-  });
-}
-
-/**
- * Warns of the existing shares that a batch leaves unused, and of those that open an environment
- * which it creates.
- */
-export function describeAffectedShares(effect: BatchEffect | undefined): string[] {
-  const messages = (effect?.environments ?? []).flatMap((each) => [
-    ...each.unusedShares.map(
-      ({ folder = "", source = "" }) =>
-        `${source} stays shared with the readers of ${folder}, where no environment will need it. To end that after this change: ${unshareCommand({ folder, source })}`,
-    ),
-    ...each.openingShares.map(
-      ({ folder = "", source = "" }) =>
-        `An existing share opens ${each.folders.join(", ")} to the readers of ${folder}. To end it: ${unshareCommand({ folder, source })}`,
-    ),
-  ]);
-  return [...new Set(messages)];
 }

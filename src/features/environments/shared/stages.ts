@@ -1,5 +1,6 @@
 // Recognizes the usual names of environments, and sorts them in the order in which a change passes
 // through them. An unrecognized name comes after development: `dev`, `qa`, `staging`, `prod`.
+import { sharedFolderOf } from "../../../base/share-holders.ts";
 
 export const usualEnvironments = ["dev", "staging", "prod"];
 
@@ -20,12 +21,20 @@ export function isDevelopment(name: string): boolean {
   return stageOf(name) === stages.development;
 }
 
-export function isProduction(name: string): boolean {
-  return stageOf(name) === stages.production;
+/** `shop/prod/` and `shop/production-eu/` are production. A branch's preview never is. */
+export function isProduction(folder: string): boolean {
+  return /(?:^|\/)prod(?:uction)?(?:-[^/]*)?\/$/.test(folder) && sharedFolderOf(folder) === folder;
 }
 
 export function isUsualEnvironment(name: string): boolean {
   return stageOf(name) !== stages.other;
+}
+
+/** A name counts only if it is spelled right, as `prod` and `prod-eu` are, and `prodd` is not. */
+export function hasUsualName(folder: string): boolean {
+  return /(?:^|\/)(?:dev|development|local|test|qa|stage|staging|prod|production|shared|common)(?:-[^/]+)?\/$/.test(
+    folder,
+  );
 }
 
 /**

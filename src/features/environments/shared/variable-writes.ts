@@ -59,7 +59,7 @@ export function planWriteLike(
   // A new value can change which variables a secret sets. For example, `api-key` would no longer
   // set API_KEY if its value became a JSON object.
   const variableNames = (held: Content): string[] =>
-    originsIn(prefix, { name: secret.name, value: held }).map((each) => each.name);
+    originsIn(prefix, { ...secret, value: held }).map((each) => each.name);
   const namesBefore = hasVariables(secret) ? variableNames(stored) : [];
   const namesAfter = variableNames(content);
   const setsAllNames = [name, ...namesBefore].every((each) => namesAfter.includes(each));

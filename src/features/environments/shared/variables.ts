@@ -37,7 +37,7 @@ export interface FolderSecret {
    * The mark is the value of the tag `holdfast:plain`. It declares that the secret, or some of its
    * JSON keys, are settings: values that are not sensitive, such as a port.
    */
-  readonly mark?: string | undefined;
+  readonly mark: string | undefined;
   readonly kmsKeyId?: string | undefined;
   /** Only a replicated secret has a primary region. */
   readonly primaryRegion?: string | undefined;

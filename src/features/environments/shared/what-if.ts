@@ -40,7 +40,11 @@ export class Evaluation {
       const namesVersion = versionId !== undefined || versionStage !== undefined;
       if (known !== undefined && !namesVersion) return known;
       this.unknown.add(name);
-      return { name, value: key ? JSON.stringify({ [key]: unknownText }) : unknownText };
+      return {
+        name,
+        mark: undefined,
+        value: key ? JSON.stringify({ [key]: unknownText }) : unknownText,
+      };
     };
     this.variables = variablesOf(foldersAfter);
     this.#newRenderer = () => createRenderer(foldersAfter, lookUp);
@@ -64,7 +68,7 @@ export class Evaluation {
 
 function secretAfter({ name, versions }: SecretChange): FolderSecret {
   // A secret supplies variables only if it has a version ID. Any ID will do, even an empty one.
-  return { name, versionId: "", value: versions?.[0]?.secretString };
+  return { name, versionId: "", mark: undefined, value: versions?.[0]?.secretString };
 }
 
 function withChangedSecrets(folder: Folder, changed: ReadonlyMap<string, FolderSecret>): Folder {

@@ -35,7 +35,7 @@ import {
   parseWorkload,
   warnOfTrust,
 } from "./trusts.ts";
-import { addTokenUser, removeTokenUser, requireRoom } from "./token-users.ts";
+import { addTokenUser, removeTokenUser, requireRoom } from "../token-users.ts";
 
 type Description = NonNullable<ResponseOf<"CreateServiceToken">["serviceToken"]>;
 
@@ -103,8 +103,6 @@ const renewServiceToken: Handler<"RenewServiceToken"> = async (call, request) =>
   const before = needToken(call.deps.access.known.records, folder, name);
   const { kind } = before.serviceToken;
   const credential = mintCredential(call, { principal: entityId(before), folder, kind });
-  // The credential is returned only once, so nothing that can fail follows the change.
-  const warnings = await warnOfRenewal(call, before);
   const serviceToken = await changeShared(call, (records, { now }) => {
     const user = needToken(records, folder, name);
     if (user.serviceToken.workload !== undefined) {
@@ -117,27 +115,20 @@ const renewServiceToken: Handler<"RenewServiceToken"> = async (call, request) =>
     credential.add(records, now, lifetimeSeconds ?? user.serviceToken.lifetimeSeconds);
     return describe(call, records, needToken(records, folder, name));
   });
-  return { serviceToken, ...credential.secret, warnings };
+  return { serviceToken, ...credential.secret, warnings: warnIfDisabled(before) };
 };
 
 /** A disabled token can be renewed, so that a leaked credential ends before it is enabled again. */
-async function warnOfRenewal(call: OperationCall, user: TokenUser): Promise<readonly string[]> {
-  const principal = entityId(user);
-  const warnings: string[] = [];
-  if (user.disabled) {
-    warnings.push(
-      `The ${nameServiceToken(user.serviceToken)} is disabled, so the new credential does not work until an administrator runs ${quotedCommand("access enable", principal)}.`,
-    );
-  }
-  for (const holdings of call.deps.extensions.holdings ?? []) {
-    warnings.push(...((await holdings.outlastingCredentials?.(call, principal)) ?? []));
-  }
-  return warnings;
+function warnIfDisabled(user: TokenUser): readonly string[] {
+  if (!user.disabled) return [];
+  return [
+    `The ${nameServiceToken(user.serviceToken)} is disabled, so the new credential does not work until an administrator runs ${quotedCommand("access enable", entityId(user))}.`,
+  ];
 }
 
 const revokeServiceToken: Handler<"RevokeServiceToken"> = async (call, { prefix, name }) => {
   await changeShared(call, (records) => {
-    removeTokenUser(records, needToken(records, parsePrefix(prefix), name));
+    removeTokenUser(call, records, needToken(records, parsePrefix(prefix), name));
   });
   return {};
 };

@@ -19,6 +19,7 @@ import type { OperationCall } from "../../../core/services/operation-call.ts";
 import type { RecordReader } from "../../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import type { TrustedWorkload } from "../../../generated/record-types.ts";
+import { isOfPullRequests } from "../shared/pull-request-subject.ts";
 import { findTokenTrust, type TokenUser } from "../service-token-records.ts";
 import {
   bestBindings,
@@ -125,6 +126,8 @@ export function warnOfTrust({ access }: ServiceDeps, workload: TrustedWorkload):
   const bindings = nameBindings(access.known, workload);
   return [
     bindings && `${explainBinding(bindings)} Ask an administrator to remove that binding.`,
+    isOfPullRequests(workload.subject) &&
+      "Every pull request of that repository has this subject, so anyone who can push a branch there can use it.",
     /^repo:.*:environment:[^:]*$/.test(workload.subject) &&
       "This subject names no branch. A workflow on any branch can use it, unless you restrict that GitHub environment's deployment branches.",
   ].filter((each) => typeof each === "string");

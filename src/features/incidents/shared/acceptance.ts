@@ -3,7 +3,8 @@
 //
 // - A row of the report's checklist is a credential that the thief or the leaver may know. A row is
 //   "replaced" if Holdfast has a new value, but the old one may still work at its issuer.
-// - A finding is a problem that counts for `--fail-if-any`, such as a known value that is current.
+// - A finding is something exposed that Holdfast still stores, such as a current value. It is
+//   accepted with its row.
 // - A gap is something that the report could not check.
 //
 // An acceptance says "I have checked this myself". It is an argument of `--accept` or a line of
@@ -17,7 +18,7 @@
 // The report passes each row, finding and gap to a method of this class, which says whether the
 // operator has accepted it. These methods also record the match, so that the report can list what
 // was accepted, and warn of an acceptance that matched nothing. The order of calls matters: pass a
-// secret's row and gaps before its finding.
+// secret's row before its gaps and its finding.
 import { acceptanceLine } from "./acceptance-file.ts";
 
 /** This name accepts an incomplete search for copies. A secret's name cannot contain a colon. */
@@ -43,8 +44,6 @@ export class Acceptance {
   readonly #openGaps = new Map<string, string>();
   readonly #acceptedGaps = new Map<string, string>();
   readonly #rowsClosedByLines = new Set<string>();
-  readonly #namesWithGap = new Set<string>();
-  readonly #acceptedForGapOnly = new Set<string>();
 
   constructor(names: readonly string[] = []) {
     this.names = names.length > 0 ? names : undefined;
@@ -67,7 +66,7 @@ export class Acceptance {
     return [...this.#acceptedGaps].map(([Name, What]) => ({ Name, What }));
   }
 
-  /** Returns warnings about acceptances that matched nothing, or matched only a secret's gap. */
+  /** Returns warnings about acceptances that matched nothing. */
   get notes(): readonly string[] {
     const listed = [...this.#unused].slice(0, maxUnusedNotes);
     const notes = listed.map(
@@ -76,11 +75,6 @@ export class Acceptance {
     );
     const unlisted = this.#unused.size - listed.length;
     if (unlisted > 0) notes.push(`${unlisted} more of the accepted names also had no effect.`);
-    for (const name of this.#acceptedForGapOnly) {
-      notes.push(
-        `Accepting ${name} covers only its versions that could not be checked, so its exposed value still fails --fail-if-any. To accept that too, give --accept ${name} twice.`,
-      );
-    }
     return notes;
   }
 
@@ -122,22 +116,6 @@ export class Acceptance {
   }
 
   /**
-   * Works like `tryAccept`, except that a secret with both a gap and a finding must be named twice.
-   *
-   * For example, an operator gives `--accept shop/KEY` because an old version is gone. That must
-   * not also hide the finding that the leaver knows the current value of `shop/KEY`.
-   */
-  tryAcceptFinding(name: string, what: string): boolean {
-    const isGivenOnce =
-      this.#given.has(name) && this.names?.indexOf(name) === this.names?.lastIndexOf(name);
-    if (isGivenOnce && this.#namesWithGap.has(name)) {
-      this.#acceptedForGapOnly.add(name);
-      return false;
-    }
-    return this.tryAccept(name, what);
-  }
-
-  /**
    * Applies the acceptances to secrets that could not be checked, and returns the secrets that are
    * not accepted. A folder accepts this gap for every secret beneath it.
    */
@@ -145,7 +123,6 @@ export class Acceptance {
     const open: string[] = [];
     for (const name of secrets) {
       const folder = this.#givenFolders.find((each) => name.startsWith(each));
-      this.#namesWithGap.add(folder ?? name);
       // A saved file has the name in its escaped form, such as `%40team/KEY` for `@team/KEY`.
       const acceptance = folder ?? acceptanceLine(name);
       if (this.#given.has(acceptance)) this.#record(name, what, acceptance);

@@ -87,6 +87,8 @@ export interface Checklist {
 
 /** The rows of what a leaver has created have this in place of an environment. */
 export const createdGroup = "created by them";
+/** Something that the leaver created has no version, so its row has this word instead. */
+export const createdVersion = "created";
 
 const displayOrder = Object.keys(rowStates);
 
@@ -204,11 +206,6 @@ export function findUnchecked(
   gaps: readonly string[],
 ): readonly string[] {
   return gaps.filter((gap) => checklist?.openAccess?.has(gap) !== true);
-}
-
-/** Returns whether nothing is left to do, which is what `--strict` requires. */
-export function isSettled({ rows, hasAccess }: Checklist, gaps: readonly string[]): boolean {
-  return !rows.some(isOpen) && gaps.length === 0 && hasAccess !== true;
 }
 
 /** Returns a row's lines for a file of acceptances. The first has the reason as a comment. */

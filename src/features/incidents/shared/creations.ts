@@ -66,7 +66,7 @@ async function mayExist<Found>(lookUp: Promise<Found>, test: (found: Found) => b
 const lookUpCredential: LookUp = async (inquiry, { target, id }, { sessions }) => {
   const list = inquiry.call(nearestRegion, "ListCredentials", { principal: target });
   const remains = await mayExist(list, (all) => all.credentials.some((each) => each.id === id));
-  // Deleting a credential does not end the role sessions that were started with it.
+  // Deleting a credential does not end the role sessions that release 0.9.0 has issued for it.
   const ending = commandLine("access end-sessions", target);
   if (remains) return `${commandLine("access token delete", target, id)} && ${ending}`;
   return (await sessions.mayOutlive(target, id)) ? ending : undefined;

@@ -73,6 +73,7 @@ export interface RegionActivity extends Activity {
   readonly region: string;
   count: number;
   lastDate: number;
+  firstDate?: number | undefined;
 }
 
 export function pause(ms: number): Promise<void> {
@@ -264,8 +265,11 @@ function mergeActivity(
   activity: Activity,
 ): void {
   const key = `${region} ${activityKey(activity)}`;
-  const row = rows.get(key) ?? Object.assign({ region }, activity, { count: 0, lastDate: 0 });
+  const row: RegionActivity =
+    rows.get(key) ?? Object.assign({ region }, activity, { count: 0, lastDate: 0 });
   row.count += activity.count ?? 0;
   row.lastDate = Math.max(row.lastDate, activity.lastDate ?? 0);
+  const { firstDate } = activity;
+  if (firstDate !== undefined) row.firstDate = Math.min(row.firstDate ?? firstDate, firstDate);
   rows.set(key, row);
 }

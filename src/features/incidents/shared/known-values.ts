@@ -32,6 +32,8 @@ export interface Sighting {
   readonly name: string;
   readonly versionId: string;
   readonly how: "read" | "written";
+  /** Names the service token or sync that saw it, if the leaver has only set that up. */
+  readonly through: string | undefined;
   /** This is true if the leaver saw the value in a proposal that may never have been applied. */
   readonly isProposed: boolean;
   /** This is true if `isProposed` is, and the audit record says that the value was a setting. */
@@ -98,12 +100,12 @@ function listSightings(activities: readonly RegionActivity[]): Sighting[] {
   const approvals = activities.filter(({ operation }) => operation === "ApproveProposal");
   const applied = new Set(approvals.map(({ id }) => id));
   return activities.flatMap((activity) => {
-    const { target: name = "", id, operation, lastDate, region } = activity;
+    const { target: name = "", id, operation, through, lastDate, region } = activity;
     if (!id || !operation || !sightingOperations.has(operation)) return [];
     const how = readingOperations.has(operation) ? "read" : "written";
     const isProposed = proposalSightings.includes(operation) && !applied.has(`${name} ${id}`);
     const isSetting = isProposed && activity.isSetting === true;
-    return [{ name, versionId: id, how, isProposed, isSetting, at: lastDate, region }];
+    return [{ name, versionId: id, how, through, isProposed, isSetting, at: lastDate, region }];
   });
 }
 
@@ -119,7 +121,7 @@ export function reportGoneVersions(
   const gone = acceptance.applyToUnchecked(known.gone, "a version that is gone");
   if (gone.length > 0) {
     problems.add(
-      `They saw a version that is gone or cannot be decrypted, so its value may still be in use: ${formatNames(gone)}.${forCommand(" If it is replaced or was no credential, use --accept with its name or folder.")}`,
+      `They saw a version that is gone or cannot be decrypted, so its value may still be in use: ${formatNames(gone)}.${forCommand(" If it is replaced or was no credential, use --accept with its folder, or accept its row.")}`,
     );
   }
 }

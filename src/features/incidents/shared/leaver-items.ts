@@ -68,7 +68,7 @@ function warnOfLiveCopies(item: KnownItem, copies: readonly Exposure[]): KnownIt
   return { ...item, why: `${item.why}; first replace its copy in ${formatNames(live)}` };
 }
 
-/** Returns undefined for an environment's definition, which holds only names. */
+/** Returns undefined for a version that holds only names, such as an environment's definition. */
 function judgeSighting(
   seen: Sighting,
   versions: readonly Compared[],
@@ -79,6 +79,7 @@ function judgeSighting(
   const { state, why, sessionOwner } =
     judgeTokenOrLease(seen, versions, issued) ?? judgeValue(seen, versions);
   const day = isoTime(seen.at).slice(0, 10);
+  const by = seen.through === undefined ? "" : ` by their ${seen.through}`;
   return {
     name: seen.name,
     versionId: seen.versionId,
@@ -86,7 +87,7 @@ function judgeSighting(
     logins: [...new Set(evidence.flatMap((each) => each.logins))],
     sessionOwner,
     state,
-    why: `${seen.how} on ${day}; ${why}`,
+    why: `${seen.how}${by} on ${day}; ${why}`,
   };
 }
 

@@ -1,17 +1,19 @@
 // Offboards a leaver in every region, for `access offboard` and the console.
 //
-// 1. Revoke their access, and then read the audit logs. In this order, the leaver cannot read a
-//    value after the logs have been searched.
+// 1. Revoke their access and pause their syncs, and then read the audit logs. In this order, the
+//    leaver cannot read a value after the logs have been searched. A token or a trust of theirs
+//    still can, so each has an open row, and what it reads counts as seen.
 // 2. Find out which of the values that they saw, and of the things that they created, still exist.
 // 3. Build the checklist, and apply the operator's acceptances.
 // 4. With `--rotate`, start rotations. Their rows close only in a later run, which has the proof.
 //
-// The report has three parts. A "finding" is something exposed that is still stored in Holdfast. A
-// "gap" is something that could not be checked. The checklist has a row for each credential that
-// may still work anywhere. For example, a Stripe key that was overwritten is no longer a finding,
-// but its row stays open. ../DESIGN.md has a worked case.
+// The checklist has a row for each credential that may still work anywhere, and a "gap" for each
+// thing that could not be checked. For example, the row of a Stripe key stays open after the key is
+// overwritten. The verdict is clear once access has ended and no row or gap is open. ../DESIGN.md
+// has a worked case.
 import { includePlainAdvice, leftOutNote } from "../../../contract/sensitive.ts";
 import { Acceptance, acceptedPerCall } from "./acceptance.ts";
+import { withoutAcceptedReads } from "./accepted-trusts.ts";
 import { exposedStates } from "../../../contract/audit-activity.ts";
 import {
   nearestRegion,
@@ -42,6 +44,7 @@ import {
   isOpen,
   buildRows,
   createdGroup,
+  createdVersion,
   type Checklist,
   type KnownItem,
 } from "./checklist.ts";
@@ -76,9 +79,11 @@ export async function offboard(
   if (!found.isKnown && activities.length === 0) {
     inquiry.problems.add(describeUnknownName(who, found, options));
   }
+  for (const region of inquiry.leftOut) inquiry.problems.add(`${region} was left out.`);
   await recordAcceptances(inquiry, who, acceptance.names);
 
-  const known = await findKnownValues(inquiry, activities, acceptance);
+  const seen = await withoutAcceptedReads(inquiry, activities, found, acceptance.names);
+  const known = await findKnownValues(inquiry, seen, acceptance);
   const sessions = new RoleSessions(inquiry);
   const created = await listCreations(inquiry, activities, found.names, {
     configured: found.configured,
@@ -94,7 +99,7 @@ export async function offboard(
 
   const exposures: ReportedExposure[] = [];
   for (const exposure of leaveOutSettings(inquiry, known.exposures, options)) {
-    if (tryAcceptExposure(acceptance, exposure)) continue;
+    if (acceptance.tryAccept(exposure.name, exposedStates[exposure.state])) continue;
     const rotation = await rotateExposed(inquiry, exposure, found.configured, options);
     exposures.push({ ...exposure, rotation });
   }
@@ -109,7 +114,7 @@ export async function offboard(
   ];
   const revoked = [...found.revoked.values()];
   const remaining = leftBehind.filter(
-    ({ Name, Kind }) => !acceptance.tryAcceptFinding(String(Name), String(Kind)),
+    ({ Name, Kind }) => !acceptance.tryAccept(String(Name), String(Kind)),
   );
   const tables = [
     { name: "Revoked", title: dryRun ? "Would be revoked" : "Revoked", rows: revoked },
@@ -117,8 +122,8 @@ export async function offboard(
     { name: "Credentials", rows: credentials },
     { name: "Secrets", rows: [...logins, ...exposures.map(formatSecret)] },
   ];
-  const findings = (dryRun ? revoked.length : 0) + remaining.length + credentials.length;
-  const report = inquiry.report(tables, findings, acceptance);
+  const access = dryRun ? revoked.length + found.openAccess.size : 0;
+  const report = inquiry.report(tables, access + rows.filter(isOpen).length, acceptance);
   const checklist: Checklist = {
     ...describeAccess(who, found, { dryRun, regions: report.regions, leftOut: inquiry.leftOut }),
     rows,
@@ -249,7 +254,10 @@ async function findProtected(
 
 const adviceByKind: Readonly<Record<string, string>> = {
   webhook: "it sends nothing without their access, so create it again if the team needs it",
-  sync: "it goes on copying, so check that they can no longer read its destination",
+  "service token": "renew it before you replace a value that it reads",
+  "trusted workload":
+    "before you replace a value that it reads, revoke it, or accept it if they can no longer run that workload",
+  sync: "delete it, or have an owner resume it if they can no longer read its destination",
   "sync's credential": "give the sync a new one, and revoke the old one at the destination",
   "grant to another": "it still works, so revoke it if its holder should not have it",
   "access change (PutGrant)": "its holder may still have that access, so check that they should",
@@ -259,7 +267,7 @@ function toCreatedItem({ Name, Kind }: Row): KnownItem {
   const advice = adviceByKind[String(Kind)];
   return {
     name: String(Name),
-    versionId: "created",
+    versionId: createdVersion,
     // A sync's credential is not theirs to review, but one more credential to replace.
     environment: Kind === "sync's credential" ? "given by them" : createdGroup,
     state: "in-use",
@@ -288,17 +296,6 @@ function findRetirableLogins(
     retirable.push({ name: seen.name, state: "unverified", secret, seen, parts: [] });
   }
   return retirable;
-}
-
-/**
- * A secret can be reported both as exposed (a finding) and as not fully checked (a gap). Each of
- * the two normally needs its own `--accept NAME`. A finding in the state `unknown` or `denied` says
- * no more than the gap does, so one `--accept NAME` covers both.
- */
-function tryAcceptExposure(acceptance: Acceptance, { name, state }: Exposure): boolean {
-  return state === "unknown" || state === "denied"
-    ? acceptance.tryAccept(name, exposedStates[state])
-    : acceptance.tryAcceptFinding(name, exposedStates[state]);
 }
 
 function describeUnknownName(

@@ -30,6 +30,8 @@ export interface RevocationResult {
   readonly revoked: Map<string, Row>;
   /** Lists what the leaver created and Offboard does not remove, such as webhooks. */
   readonly remaining: Map<string, Row>;
+  /** Maps the principal of each trust in `remaining` to the name of its row. */
+  readonly trusts: Map<string, string>;
   /** Lists the leased secrets of which the leaver holds a login. Only a dry run reports them. */
   readonly logins: Map<string, LeasedLoginRow>;
   readonly configured: Configured;
@@ -55,6 +57,7 @@ export function emptyRevocation(names: Set<string>): RevocationResult {
     names,
     revoked: new Map(),
     remaining: new Map(),
+    trusts: new Map(),
     openAccess: new Map(),
     logins: new Map(),
     configured: { byRegion: new Map(), partial: new Set(), takenOver: new Set() },
@@ -171,11 +174,12 @@ function noteLogins(
 }
 
 function noteRemaining(
-  { remaining }: RevocationResult,
+  { remaining, trusts }: RevocationResult,
   Region: string,
-  { kind: Kind = "", name: Name = "", command: Command = "" }: Holding,
+  { kind: Kind = "", name: Name = "", command: Command = "", principal }: Holding,
 ): void {
-  // Each region has its own webhooks. Everything else is replicated, and is listed only once.
+  if (principal !== undefined) trusts.set(principal, Name);
+  // Each region lists only the webhooks that it manages. Anything else counts once.
   const key = `${Kind === "webhook" ? Region : ""} ${Kind} ${Name}`;
   if (!remaining.has(key)) remaining.set(key, { Kind, Name, Region, Command });
 }

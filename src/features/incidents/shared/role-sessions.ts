@@ -1,8 +1,9 @@
 // Decides whether a deleted token or access key may have left a role session that still works.
 //
-// A role session outlives the credential that started it, and no region stores it. The audit logs
-// show when the credential's owner last assumed a role, and the owner's record shows when its
-// sessions were last ended. Ending them also ends the sessions that were chained from them.
+// A role session that release 0.9.0 has issued outlives the credential that started it, and no
+// region stores it. The audit logs show when the credential's owner last assumed a role, though not
+// under which release. The owner's record shows when its sessions were last ended. Ending them also
+// ends the sessions that were chained from them.
 //
 // For example, `user/ci` assumes a role at 09:00, and its token is deleted at 10:00. The token's
 // row stays open until `access end-sessions user/ci` has run, or until 03:00 on the next day.

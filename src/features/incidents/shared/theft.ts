@@ -2,11 +2,10 @@
 // exposed` and the console. It calls ListExposures in the nearest region (the one that the client
 // is connected to), and then in each linked region that shares its identities.
 //
-// The report has two results. The verdict counts the findings, which are the stolen values that
-// Holdfast still stores or authenticates with. The checklist has an open row for each stolen
-// credential that may still work anywhere. Once `shop/prod/STRIPE_KEY` is overwritten, it is no
-// longer a finding, but the old key may still work at Stripe. Its row therefore stays open until
-// the operator accepts it, which means that they have checked it themselves.
+// The checklist has an open row for each stolen credential that may still work anywhere, and the
+// verdict counts those rows. Once `shop/prod/STRIPE_KEY` is overwritten, Holdfast no longer stores
+// the stolen key, but that may still work at Stripe. Its row therefore stays open until the
+// operator accepts it, which means that they have checked it themselves.
 //
 // The verdict lists whatever could not be examined as a "gap", so that an incomplete report never
 // looks complete.
@@ -29,11 +28,8 @@ export function undecryptableGap(names: readonly string[]): string {
   return `These cannot be decrypted, so they could not be compared: ${formatNames(names)}.`;
 }
 
-function describePossiblyUsed(keys: readonly string[]): readonly string[] {
-  if (keys.length === 0) return [];
-  return [
-    `These keys have no recorded use by an application, but may have been first used after the backup: ${keys.toSorted().join(", ")}. If one was, the thief can decrypt that data, so encrypt it again.`,
-  ];
+function describePossiblyUsed(keys: readonly string[]): string {
+  return `These keys have no recorded use by an application, but may have been first used after the backup: ${keys.toSorted().join(", ")}. If one was, the thief can decrypt that data, so encrypt it again.`;
 }
 
 export interface TheftOptions {
@@ -45,13 +41,6 @@ export interface TheftOptions {
 
 export interface TheftReport extends Report {
   readonly checklist: Checklist;
-  /** Counts the open rows, including those beyond the limit. */
-  readonly open: number;
-  /**
-   * Lists those of the verdict's gaps that mean only that the checklist may lack rows. Such a gap
-   * does not make the field `stored` incomplete.
-   */
-  readonly rowGaps: readonly string[];
   /** Names the stolen keys whose first use by an application the restored backup may lack. */
   readonly possiblyUsedKeys: readonly string[];
   /** Describes the stolen values and credentials that the nearest region still stores. */
@@ -83,10 +72,7 @@ class TheftScan {
    * Has `KIND NAME` for each finding of the nearest region, so that replicas are not counted again.
    */
   readonly #nearestFindings = new Set<string>();
-  /** Names the secrets whose only finding is a working Holdfast token in a stolen version. */
-  readonly #tokens = new Set<string>();
   readonly #gaps = new Set<string>();
-  readonly #rowGaps = new Set<string>();
   readonly #regions: string[] = [];
   #lastNearestPage: ListExposuresResponse = { exposures: [] };
 
@@ -104,6 +90,9 @@ class TheftScan {
     const { keysReplacedAt, gap, checklist } = this.#lastNearestPage;
     const { acceptedBy, possiblyUsedKeys = [] } = checklist ?? {};
     if (keysReplacedAt === undefined) this.#gaps.add(neverReplaced);
+    if (possiblyUsedKeys.length > 0) {
+      this.#addGap(nearestRegion, describePossiblyUsed(possiblyUsedKeys), "search:keys");
+    }
     const others = keysReplacedAt === undefined ? [] : await this.#scanOthers();
     await this.#recordAcceptances();
     const { open, ...list } = this.#items.list(this.#limit);
@@ -112,8 +101,6 @@ class TheftScan {
     const markedByHand = this.#settings.flatMap(({ name = "", hasAutoMark }) =>
       hasAutoMark ? [] : name,
     );
-    const countInOthers = others.reduce((sum, { Count }) => sum + Count, 0);
-    const findings = count + countInOthers + this.#tokens.size;
     return {
       tables: acceptance.names ? [{ name: "Accepted", rows: acceptance.rows }] : [],
       regions: this.#regions,
@@ -122,13 +109,10 @@ class TheftScan {
         ...(plain > 0
           ? [leftOutNote(plain, markedByHand, this.#inquiry.forCommand(includePlainAdvice))]
           : []),
-        ...describePossiblyUsed(possiblyUsedKeys),
         ...acceptance.notes,
       ],
-      verdict: { findings, gaps: [...this.#gaps, ...this.#rowGaps] },
+      verdict: { findings: open, gaps: [...this.#gaps] },
       checklist: { ...list, acceptedBy, acceptedGaps, openGaps },
-      open,
-      rowGaps: [...this.#rowGaps],
       possiblyUsedKeys,
       stored: { keysReplacedAt, gap, exposures: this.#exposures, count, plain, others },
     };
@@ -183,9 +167,6 @@ class TheftScan {
       const listed = page.exposures.filter((each) => this.#admitFinding(each));
       count += listed.length;
       if (region === nearestRegion) this.#keepNearestPage(page, listed);
-      for (const { name = "", hasWorkingToken } of page.checklist?.rows ?? []) {
-        if (hasWorkingToken && this.#admitFinding({ kind: "secret", name })) this.#tokens.add(name);
-      }
       this.#reportGaps(region, page);
       this.#inquiry.advance("secrets", listed.length);
     }
@@ -193,7 +174,7 @@ class TheftScan {
   }
 
   /** Applies the acceptances to an exposure, and returns whether it counts as a new finding. */
-  #admitFinding({ kind = "", name = "", isUnverified }: Partial<Exposure>): boolean {
+  #admitFinding({ kind = "", name = "", isUnverified }: Exposure): boolean {
     if (kind === "plain" && !this.#includePlain) return false;
     const what = isUnverified ? unverified : kind;
     const row = toRowName(kind, name);
@@ -214,23 +195,23 @@ class TheftScan {
     // The page's field `gap` has room for only one gap. The checklist reports each kind of gap
     // separately, so its fields are used once there has been a theft.
     const serverGap = checklist ? checklist.gap : gap;
-    if (serverGap !== undefined) this.#addGap(this.#gaps, region, serverGap);
+    if (serverGap !== undefined) this.#addGap(region, serverGap);
     const unopened = undecryptable.filter((name) => !this.#items.tryAccept(name, "secret"));
-    if (unopened.length > 0) this.#addGap(this.#gaps, region, undecryptableGap(unopened));
-    if (isPartial) this.#addGap(this.#gaps, region, unsearchedCopies, copySearch);
+    if (unopened.length > 0) this.#addGap(region, undecryptableGap(unopened));
+    if (isPartial) this.#addGap(region, unsearchedCopies, copySearch);
     if (keysReplacedAt !== undefined && !hasAllNames && serverGap === undefined) {
       const what =
         "An earlier release recorded the theft, so proposals and permanently deleted values may have no row.";
-      this.#addGap(this.#rowGaps, region, what, "search:deleted");
+      this.#addGap(region, what, "search:deleted");
     }
   }
 
   /**
-   * Adds a gap to `gaps` unless the operator has accepted it. The operator can accept a gap by its
+   * Adds a gap unless the operator has accepted it. The operator can accept a gap by its
    * `name`, if it has one, as in `--accept search:copies`. They can also accept all gaps of a
    * linked region by naming the region, as in `--accept eu-west-1`.
    */
-  #addGap(gaps: Set<string>, region: string, what: string, name?: string): void {
+  #addGap(region: string, what: string, name?: string): void {
     const isLinked = region !== nearestRegion;
     if (name && this.#acceptance.tryAcceptGap(name, what)) return;
     if (isLinked && this.#acceptance.tryAcceptGap(region, what)) return;
@@ -238,6 +219,6 @@ class TheftScan {
     const advice = name
       ? this.#inquiry.forCommand(` Check that yourself, and use --accept ${name}.`)
       : "";
-    gaps.add(`${prefix}${what}${advice}`);
+    this.#gaps.add(`${prefix}${what}${advice}`);
   }
 }

@@ -80,7 +80,8 @@ interface Part {
 /** By variable and key, because two keys may stand for one variable. */
 function partsOf(folder: string, name: string, content: Content | undefined): Map<string, Part> {
   const fields = typeof content === "string" ? jsonFields(content) : undefined;
-  const sources = content === undefined ? [] : originsIn(folder, { name, value: content });
+  const sources =
+    content === undefined ? [] : originsIn(folder, { name, value: content, mark: undefined });
   return new Map(
     sources.map(({ name: variable, key, value, isOwn }) => {
       const [origin, stored] =

@@ -164,16 +164,12 @@ const linkKinds: readonly string[] = [
 ] satisfies FindingKind[];
 
 /** A difference between two regions, which each finds when it assesses the other. */
-const mutualKinds: readonly string[] = [
-  "clock_differs",
-  "webhook_key_differs",
-] satisfies FindingKind[];
+const mutualKinds: readonly string[] = ["clock_differs"] satisfies FindingKind[];
 
 /** A standby's own checks, among them `keys` and `backups`, report the causes of these warnings. */
 const reportedInStandby: readonly string[] = [
   "target_at_risk",
   "application_key_without_backup",
-  "backups_missing",
 ] satisfies FindingKind[];
 
 /**
@@ -261,6 +257,7 @@ function ownProblems(
     return {
       region,
       ...(isSeenFromHere && { repeats: isWanted ? "failover" : "standby" }),
+      ...(kind === "backups_missing" && { repeats: "backups" }),
       ...(kind === "target_failing" && { countsErrors: true }),
       ...warningOf(`${verdict}${summary}: ${count}.`, `For the fix, run ${command}.`),
     };

@@ -44,6 +44,7 @@ import type { PurgedRecord } from "../../../core/secrets/history-entry.ts";
 import { unknownPurged } from "../purged-records.ts";
 import { receiveRestrictions } from "./receive-restrictions.ts";
 import { judgeLostCreation } from "./lost-creations.ts";
+import { beginDelivery } from "../../../core/services/webhook-records.ts";
 
 type Service = Omit<RegionServiceDeps, "onContact">;
 /** `fetched`: this region asked for it, so it may have any primary's documents. */
@@ -196,6 +197,9 @@ async function receivedFrom(
     const identityContext = { ...context, keyring: requireKeyring(keys) };
     const identities =
       message.identities && (await takeIdentities(identityContext, from, message.identities));
+    if (identities?.writes.some(({ table }) => table === recordTables.webhook.name)) {
+      beginDelivery(identities, await group.readBarrier(caller));
+    }
     return { received, batches: message.batches, identities: identities ?? undefined, purged };
   } finally {
     content.fill(0);

@@ -339,9 +339,14 @@ function removeDeleted(target: RecordTarget, deleted: readonly string[]): void {
     const id = place.slice(table.name.length + 1);
     const known = target.view.record({ table: table.name, id });
     if (known !== undefined && table.isRemovable(target, known.content)) {
-      target.records.remove(table, id);
+      removeRecord(target, table, id);
     }
   }
+}
+
+function removeRecord({ records }: RecordTarget, table: LinkedTable, id: string): void {
+  if (table.remove) table.remove(records, id);
+  else records.remove(table, id);
 }
 
 async function removeAbsent(
@@ -356,7 +361,7 @@ async function removeAbsent(
       const place = recordKeyOf({ table, id });
       if (present.has(place)) continue;
       if (table.isRemovable(target, content)) {
-        target.records.remove(table, id);
+        removeRecord(target, table, id);
         removed.push(table.textOf?.(content) ?? place);
       } else table.onKept?.(target, id);
     }

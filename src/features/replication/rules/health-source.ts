@@ -10,8 +10,8 @@ import {
 } from "../../../contract/health/finding.ts";
 import { regionChecks } from "../../../contract/health/checks.ts";
 import type { Evidence } from "../../../core/services/extensions.ts";
-import { signingKeyDigests } from "../../../core/services/cluster/webhook-credentials.ts";
-import { webhookNames } from "../../../core/services/webhook-names.ts";
+import { supportsInEveryRegion } from "../../../core/services/regions/linked-levels.ts";
+import { webhookNames } from "../../../core/services/webhook-records.ts";
 
 type Call = Omit<OperationCall, "keyring">;
 
@@ -20,7 +20,8 @@ export function healthSource(health: RegionHealth): HealthSource {
     backup: () => health.status().backup,
 
     async neededSetup(call: Call): Promise<RegionSetup> {
-      const setup = setupOf(call, await health.reports(call));
+      const reports = await health.reports(call);
+      const setup = setupOf(call, reports);
       // A member's own address cannot move to another region.
       const addresses = health
         .status()
@@ -32,8 +33,12 @@ export function healthSource(health: RegionHealth): HealthSource {
       const consoleUrls = setup.consoleUrls.filter(
         (url) => url !== "" && !fixed.has(new URL(url).hostname),
       );
+      const sharesWebhooks = await supportsInEveryRegion(call.deps.group.view, "sharedWebhooks");
       return {
         ...setup,
+        webhooks: sharesWebhooks ? [] : setup.webhooks,
+        // The standby needs backups if any member here has them.
+        hasBackups: [...reports.values()].some((report) => report?.hasBackups),
         consoleUrls,
         hostNames: movable(hostNames),
         certifiedNames: movable(certifiedNames),
@@ -83,7 +88,6 @@ function setupOf({ deps }: Call, byMember: Evidence["reports"]): RegionSetup {
   }
   return {
     webhooks: webhookNames(deps.group.view),
-    webhookKeys: signingKeyDigests(deps),
     consoleUrls: [...new Set(reports.map(({ consoleUrl }) => consoleUrl))],
     hostNames: common("hostNames"),
     certifiedNames: common("certifiedNames"),

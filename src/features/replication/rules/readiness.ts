@@ -14,7 +14,8 @@ import { Findings } from "./findings.ts";
 import { namesOnly, regionalPolicies } from "./regional-policies.ts";
 import { addSetupFindings, mayFetchKeys } from "./regional-setup.ts";
 
-import { isLivePrimary, dependenciesOf, superuserOf, superuserReader } from "./rules.ts";
+import { superuserOf, superuserReader } from "../../../core/services/secrets/superusers.ts";
+import { isLivePrimary, dependenciesOf } from "./rules.ts";
 import { fetchTargetStatus, type TargetStatus, isDisabledKey } from "./target-status.ts";
 import { isLinkError, type LinkRequest, type RegionWire } from "../region-wire.ts";
 import {

@@ -17,7 +17,7 @@ type Comparison = (setups: Setups) => readonly [kind: FindingKind, examples: rea
 
 function missing(
   { needed, found }: Setups,
-  list: Exclude<keyof RegionSetup, "hasBackups" | "limits" | "webhookKeys">,
+  list: Exclude<keyof RegionSetup, "hasBackups" | "limits">,
 ): readonly string[] {
   return needed[list].filter((name) => !found[list].includes(name));
 }
@@ -30,15 +30,6 @@ type NeededKind = {
 
 /** The compiler requires a comparison for each kind of state that every region must set up. */
 const comparisons: Readonly<Record<NeededKind, readonly [Comparison, ...Comparison[]]>> = {
-  webhooks: [
-    (setups) => ["webhook_missing", missing(setups, "webhooks")],
-    ({ needed, found }) => [
-      "webhook_key_differs",
-      [...needed.webhookKeys]
-        .filter(([name, digest]) => (found.webhookKeys.get(name) ?? digest) !== digest)
-        .map(([name]) => name),
-    ],
-  ],
   backups: [
     ({ to, needed, found }) => [
       "backups_missing",
@@ -46,6 +37,8 @@ const comparisons: Readonly<Record<NeededKind, readonly [Comparison, ...Comparis
     ],
   ],
   settings: [
+    // The setup has webhooks only while a linked region's feature level is too low to share them.
+    (setups) => ["webhook_missing", missing(setups, "webhooks")],
     (setups) => ["sso_missing", missing(setups, "ssoProviders")],
     // A URL whose host the other region does not accept is meant for this region only.
     ({ needed, found, hasSignOn }) => [

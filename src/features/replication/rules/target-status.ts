@@ -76,11 +76,7 @@ export async function fetchTargetStatus(
 function healthFrom(health: Fields<"RegionHealth">): TargetHealth {
   const limits = (health.limits ?? []).map(({ key, value }) => [key ?? "", value ?? 0] as const);
   const lists = Object.fromEntries(healthLists.map((name) => [name, health[name] ?? []]));
-  const webhookKeys = new Map(
-    health.webhookKeys?.map(({ name, digest }) => [name ?? "", digest ?? ""]),
-  );
   const rest = {
-    webhookKeys,
     limits: Object.fromEntries(limits),
     hasBackups: health.hasBackups === true,
   };
@@ -122,7 +118,6 @@ export async function serveReadiness(
     health: own && {
       ...Object.fromEntries(healthLists.map((name) => [name, [...own[name]]])),
       hasBackups: own.hasBackups,
-      webhookKeys: [...own.webhookKeys].map(([name, digest]) => ({ name, digest })),
       limits: Object.entries(own.limits).map(([key, value]) => ({ key, value })),
     },
   };

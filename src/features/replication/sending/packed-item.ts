@@ -235,7 +235,7 @@ function sharedKeyId({ keyring }: PackingDeps, { keyRef }: VersionRecord): strin
 }
 
 /** Returns plaintext that the caller must wipe; undefined if it cannot be decrypted. */
-export function openedValue(
+function openedValue(
   { services, keyring }: Omit<PackingDeps, "to">,
   { arn, versionId }: Pick<ValueHome, "arn" | "versionId">,
   sealed: SealedValue,

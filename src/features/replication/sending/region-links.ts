@@ -1,10 +1,11 @@
 // The leader's links to other regions. Each sends the backlog soon after a change, and a heartbeat
 // when idle. A failing link is retried indefinitely and does not delay the others.
 import { backoffMs } from "../../../base/backoff.ts";
+import type { JobDeps } from "../../../core/services/background-job.ts";
 import type { KnownRegion } from "../../../generated/record-types.ts";
 import type { IndexPlace } from "../../../core/machine/state-view.ts";
 import { knownRegions, type RegionServiceDeps } from "../known-regions.ts";
-import { isLinkError, retryConflicts, type RegionWire } from "../region-wire.ts";
+import { explainLinkFailure, retryConflicts, type RegionWire } from "../region-wire.ts";
 import { lagOf, retryFailedReplicas } from "./failed-replicas.ts";
 import { LagHistory, type LagSample } from "./lag-history.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
@@ -27,7 +28,7 @@ export interface RegionLinksDeps {
   /** Runs `callback` after `ms` milliseconds. Returns a function that cancels the timer. */
   readonly later: (ms: number, callback: () => void) => () => void;
   /** Called for a fault of this node, not of a region or the connection to it. */
-  readonly onFatal: (error: unknown) => void;
+  readonly onJobError: JobDeps["onJobError"];
   /** Called before each round of the link to a region, whether or not it will succeed. */
   readonly onRound?: (region: string) => void;
 }
@@ -90,7 +91,9 @@ export class RegionLinks {
   /** Called when leadership may have changed and when entries were applied. Cheap. */
   poll(): void {
     if (!this.#isLeading() || this.#isClosed) return;
-    this.#startRounds().catch(this.#deps.onFatal);
+    this.#startRounds().catch((error: unknown) => {
+      this.#deps.onJobError(error, "replication");
+    });
   }
 
   stateOf(region: string): LinkState {
@@ -179,7 +182,7 @@ export class RegionLinks {
 
   /** Returns the delay until the next round. */
   async #round(region: string, link: Link): Promise<number> {
-    const { service, onFatal } = this.#deps;
+    const { service, onJobError } = this.#deps;
     const { clock, entropy, trail } = service.services;
     try {
       const round = await this.#push(region, link);
@@ -193,8 +196,7 @@ export class RegionLinks {
       link.isTooOld = false;
       return round.hasMore ? 0 : heartbeatMs;
     } catch (error) {
-      if (!isLinkError(error)) onFatal(error);
-      link.trouble = error instanceof Error ? error.message : String(error);
+      link.trouble = explainLinkFailure(error, onJobError);
       link.isTooOld = isTooOld(error);
       link.failures += 1;
       if (link.failures === failuresUntilUnreachable) {

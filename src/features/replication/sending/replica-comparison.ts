@@ -1,8 +1,9 @@
 // The leader compares another region's replicas with their primaries. That takes time in proportion
 // to the secrets, so it runs alongside replication.
 import type { RegionServiceDeps } from "../known-regions.ts";
-import { type RegionWire, isLinkError } from "../region-wire.ts";
+import { type RegionWire, explainLinkFailure } from "../region-wire.ts";
 import { type Comparison, type FetchLatest, repairReplicas } from "./repair-replicas.ts";
+import type { JobDeps } from "../../../core/services/background-job.ts";
 import type { KnownRegion } from "../../../generated/record-types.ts";
 import { backoffMs } from "../../../base/backoff.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
@@ -12,7 +13,7 @@ interface Deps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
   readonly wire: RegionWire;
   readonly fetchLatest: FetchLatest;
-  readonly onFatal: (error: unknown) => void;
+  readonly onJobError: JobDeps["onJobError"];
 }
 
 const timeoutMs = 30_000;
@@ -100,7 +101,7 @@ export class ReplicaComparison {
   }
 
   async #compare(known: KnownRegion): Promise<void> {
-    const { service, wire, fetchLatest, onFatal } = this.#deps;
+    const { service, wire, fetchLatest, onJobError } = this.#deps;
     const { clock, entropy } = service.services;
     const { signal } = this.#ending;
     const hadFailed = this.#hasFailed;
@@ -120,8 +121,7 @@ export class ReplicaComparison {
       this.note(found, known.region);
     } catch (error) {
       if (signal.aborted) return;
-      if (!isLinkError(error)) onFatal(error);
-      this.#trouble = error instanceof Error ? error.message : String(error);
+      this.#trouble = explainLinkFailure(error, onJobError);
       this.#hasFailed ||= hadFailed;
       this.#attempts += 1;
       const delayMs =

@@ -29,6 +29,7 @@ import { recordsOf } from "../../../core/services/all-records.ts";
 import { beginTakeover, markClosed } from "../takeover.ts";
 import { recordTables, identityHomeId } from "../../../core/storage/codecs/record-tables.ts";
 import { hasUnsentSecret } from "./backlog.ts";
+import { shareWebhooks } from "../shared-webhooks.ts";
 import { mergeReturnedKeys } from "../returned-keys.ts";
 
 /** A batch exceeds this by one change at most. */
@@ -58,6 +59,7 @@ export async function identitiesFor(
   await mergePeople(call, report.people ?? []);
   await mergeReturnedKeys(deps, follower, report);
   await shareSessionKey(deps, follower);
+  await shareWebhooks(call);
   await mergeRetained(call, to, report);
   const listing = await listShared(group.view);
   const theirDigest = bytesOr(report.digest);

@@ -1,6 +1,7 @@
 // Describes orphans in the same words for the command line and the console. An orphan is an
 // unreplicated write that was retained after a failover. The server puts each orphan into a group,
 // which is usually its environment.
+import { hazard, type Hazard } from "../../../contract/hazards.ts";
 import type { AdoptedChange, OrphanEntry } from "../../../generated/public-contract.ts";
 import { definitionName } from "../../../contract/environment-definition.ts";
 
@@ -50,4 +51,8 @@ export function adoptedLine({ name, kind, changedSince: isChanged }: AdoptedChan
 export function relatedWarning(related: readonly string[]): string | undefined {
   if (related.length === 0) return undefined;
   return `The same author changed ${related.join(", ")} at the same time, probably in the same batch. Decide on them together, or half of that change takes effect.`;
+}
+
+export function findAdoptionHazards(changes: Parameters<typeof changedSince>[0]): Hazard[] {
+  return changedSince(changes).map((name) => hazard("orphans_changed_since", { name }));
 }

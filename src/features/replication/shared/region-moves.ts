@@ -1,11 +1,14 @@
 // How a caller drives SwitchOver, FailOver and FailBack, for the command line and the console.
 import type {
   ConsultedRegion,
+  FailOverResponse,
+  ReadinessFinding,
   StatusResponse,
   TornBatch,
   UncheckedRegion,
 } from "../../../generated/public-contract.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import { hazard, type Hazard } from "../../../contract/hazards.ts";
 
 export const defaultMoveWaitSeconds = 300;
 
@@ -43,6 +46,30 @@ interface Plan extends Moved {
 /** Whether a dry run counted only some of the secrets. A failover waits for none of them. */
 export function isPartlyCounted({ complete, hasMore, consulted }: Plan): boolean {
   return consulted === undefined ? hasMore === true : complete !== true;
+}
+
+/** A switchover is planned, so there is time to repair the other region first. */
+export function findSwitchoverHazards(to: string, findings: readonly ReadinessFinding[]): Hazard[] {
+  const isFailing = findings.some(
+    ({ kind }) => kind === "target_failing" || kind === "key_unusable",
+  );
+  return isFailing ? [hazard("region_not_ready", { to })] : [];
+}
+
+/**
+ * Judges the plan of a failover of all secrets. Every failover can lose the latest writes. But if
+ * more secrets are behind than the standby has, its first copy has not arrived. A standby without
+ * any secret is whole only if the lost region has reported it as ready. A failover that has
+ * already moved the identities may always continue.
+ */
+export function findFailoverHazards(plan: FailOverResponse, { identityHome }: Links): Hazard[] {
+  const { region: to, from, secrets = 0, announced, findings, findingsAt } = plan;
+  if (to === undefined || from === undefined || identityHome !== from) return [];
+  const count = (kind: string): number => findings.find((each) => each.kind === kind)?.count ?? 0;
+  const behind = Math.max(announced.length, count("lagging_replica") + count("failed_replica"));
+  const mayLackAll = secrets === 0 && (findingsAt === undefined || findings.length > 0);
+  const isIncomplete = !isPartlyCounted(plan) && (behind > secrets || mayLackAll);
+  return isIncomplete ? [hazard("standby_incomplete", { to, from, secrets })] : [];
 }
 
 /**

@@ -1,16 +1,17 @@
-// What the command line and the console say before a replication rule is removed.
+// The hazards of removing a replication rule, for the command line and the console.
+import { hazard, type Hazard } from "../../../contract/hazards.ts";
 import type { PlanUnprotectRegionResponse } from "../../../generated/public-contract.ts";
 
-/** Returns undefined if the removal stops no environment in the region `to`. */
-export function describeStopped(
+/** Returns a hazard for each environment that the removal would stop in the region `to`. */
+export function findStoppedEnvironments(
   to: string,
   { environments, moreCount = 0, hiddenCount = 0 }: PlanUnprotectRegionResponse,
-): string | undefined {
-  const parts = environments.map(({ name, isProtected }) =>
-    isProtected === true ? `${name} (protected)` : name,
+): Hazard[] {
+  const named = environments.map(({ name, isProtected }) =>
+    hazard("replicas_needed", { what: String(name), to, environment: name, isProtected }),
   );
-  if (moreCount > 0) parts.push(`${moreCount} more`);
-  if (hiddenCount > 0) parts.push(`${hiddenCount} that you may not see`);
-  if (parts.length === 0) return undefined;
-  return `Without this rule, ${to} cannot serve these environments with all their variables: ${parts.join(", ")}.`;
+  const what = `further environments (${moreCount + hiddenCount})`;
+  return moreCount + hiddenCount === 0
+    ? named
+    : [...named, hazard("replicas_needed", { what, to })];
 }

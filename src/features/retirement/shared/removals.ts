@@ -45,6 +45,11 @@ const kinds = {
         : ["RejectProposal", { proposalId, reason: "Its environment was retired." }],
   },
   webhook: { noun: "webhook", toRemoval: ({ id }) => ["DeleteWebhook", { name: id }] },
+  past: { noun: "history", toRemoval: ({ prefix }) => ["FinishRetirement", { folder: prefix }] },
+  retired_secret: {
+    noun: "deleted secret",
+    toRemoval: ({ id }) => ["DeleteSecret", { secretId: id, forceDeleteWithoutRecovery: true }],
+  },
   policy: { noun: "policy" },
   replication_rule: { noun: "replication rule" },
 } satisfies Readonly<Record<string, Kind>>;

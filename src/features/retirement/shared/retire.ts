@@ -1,6 +1,7 @@
 // Plans and carries out a retirement, for the command line and the console.
 import { batchLimits } from "../../../contract/batch-limits.ts";
 import { commandLine, quotedCommand } from "../../../contract/commands/remedy.ts";
+import { hazard, type Hazard } from "../../../contract/hazards.ts";
 import { operations, type PublicOperationName } from "../../../contract/operations.ts";
 import type {
   PlanRetirementResponse,
@@ -19,11 +20,17 @@ export interface PlannedItem extends Item {
   readonly region?: string;
 }
 
-export interface Retirement {
+export interface Scope {
   readonly folder: string;
+  /** The plan then deletes permanently what an earlier retirement has deleted, and nothing else. */
+  readonly purge?: boolean | undefined;
+}
+
+export interface Retirement extends Scope {
   readonly items: readonly PlannedItem[];
   readonly environments: readonly RetirementEnvironment[];
-  readonly dependents: readonly string[];
+  /** Each protected environment is one, and so is each thing outside that needs the folder. */
+  readonly hazards: readonly Hazard[];
   /** Each sentence names a linked region that could not be checked. */
   readonly gaps: readonly string[];
   readonly date: number;
@@ -36,9 +43,13 @@ export interface Outcome {
 }
 
 interface Options {
-  readonly overrideProtection: boolean;
   /** This reports each removal, so that a caller knows what was done if a later step fails. */
   readonly onRemoved?: (items: readonly PlannedItem[]) => void;
+}
+
+interface Removing {
+  readonly onRemoved: Options["onRemoved"];
+  readonly overrideProtection: boolean;
 }
 
 /** A retirement cannot go on, for a reason that the message gives with its remedy. */
@@ -46,8 +57,12 @@ export class RetirementError extends Error {
   override readonly name = "RetirementError";
 }
 
-export async function planRetirement(send: Send, folder: string): Promise<Retirement> {
-  const near = (await send("PlanRetirement", { folder })) as PlanRetirementResponse;
+export async function planRetirement(send: Send, { folder, purge }: Scope): Promise<Retirement> {
+  const near = (await send("PlanRetirement", {
+    folder,
+    purge,
+    withPast: true,
+  })) as PlanRetirementResponse;
   const gaps: string[] = [];
   const others: (PlanRetirementResponse & { readonly region: string })[] = [];
   for (const region of near.linkedRegions) {
@@ -70,10 +85,8 @@ export async function planRetirement(send: Send, folder: string): Promise<Retire
     items.filter(isNew).map((item) => placeIn(region, item)),
   );
   // The replica of a definition would only repeat what this region says.
-  const dependents =
-    near.dependents.length > 0
-      ? near.dependents
-      : others.flatMap((each) => each.dependents.map((text) => `In ${each.region}: ${text}`));
+  const needing = near.dependents.length > 0 ? [near] : others;
+  const hazards = [...findProtected(near), ...needing.flatMap((each) => findNeeds(folder, each))];
   const everywhere = [near, ...others].flatMap(({ environments }) => environments);
   const environments = near.environments.map((environment) => {
     const same = everywhere.filter(({ prefix }) => prefix === environment.prefix);
@@ -83,7 +96,38 @@ export async function planRetirement(send: Send, folder: string): Promise<Retire
   // The caller's grants must still exist when another region authorizes a removal.
   const after = near.items.findLastIndex(({ kind }) => kind === "secret") + 1;
   const items = [...near.items.slice(0, after), ...remote, ...near.items.slice(after)];
-  return { folder, items, environments, dependents, gaps, date: Number(near.date) };
+  return { folder, purge, items, environments, hazards, gaps, date: Number(near.date) };
+}
+
+function findProtected({ environments }: PlanRetirementResponse): readonly Hazard[] {
+  return environments
+    .filter(({ isProtected }) => isProtected)
+    .map(({ prefix }) =>
+      hazard("environment_protected", {
+        message: `${prefix} is protected, and would end.`,
+        environment: prefix,
+        isProtected: true,
+      }),
+    );
+}
+
+const maxNamed = 20;
+
+function findNeeds(
+  folder: string,
+  plan: PlanRetirementResponse & { readonly region?: string },
+): readonly Hazard[] {
+  const { dependents, hasProtectedDependent, region } = plan;
+  const name = region === undefined ? folder : `${folder} in ${region}`;
+  if (dependents.length === 0) return [];
+  const rest = dependents.length - maxNamed;
+  const named = dependents.slice(0, maxNamed).concat(rest > 0 ? `There are ${rest} more.` : []);
+  // Most retirements need the override for their own production, so it alone must not pass this.
+  const needed = hazard("secret_needed", { name, dependent: named.join(" ") });
+  const message = `A protected environment needs ${name}.`;
+  return hasProtectedDependent
+    ? [needed, hazard("environment_protected", { message, isProtected: true })]
+    : [needed];
 }
 
 function relayWith(send: Send): Parameters<typeof callInRegion>[0] {
@@ -137,18 +181,18 @@ export function describeLeft(items: readonly PlannedItem[], gaps: readonly strin
   return [...lines, ...gaps];
 }
 
-/** Throws `RetirementError` while something outside needs the folder. */
-export function requireNoDependents({ folder, dependents }: Retirement): void {
-  if (dependents.length === 0) return;
-  const needs = dependents.join(" ");
-  throw new RetirementError(`Nothing was changed, because ${folder} is still needed. ${needs}`);
-}
-
-/** `shown` is the plan that the person has accepted. */
-export async function retire(send: Send, shown: Retirement, options: Options): Promise<Outcome> {
-  const { folder } = shown;
-  const plan = await planRetirement(send, folder);
-  requireNoDependents(plan);
+/** `shown` is the plan that the caller has accepted, with its hazards. */
+export async function retire(
+  send: Send,
+  shown: Retirement,
+  { onRemoved }: Options = {},
+): Promise<Outcome> {
+  const options = { onRemoved, overrideProtection: shown.hazards.some((each) => each.isProtected) };
+  const plan = await planRetirement(send, shown);
+  const arisen = plan.hazards.find(
+    ({ message }) => !shown.hazards.some((each) => each.message === message),
+  );
+  if (arisen !== undefined) throw new RetirementError(`Nothing was changed. ${arisen.message}`);
   const accepted = new Set(shown.items.filter(isRemovable).map(describeItem));
   const removable = plan.items.filter(isRemovable);
   const added = removable.map(describeItem).find((each) => !accepted.has(each));
@@ -160,14 +204,14 @@ export async function retire(send: Send, shown: Retirement, options: Options): P
     removable.filter((each) => !isOwnGrant(each)),
     options,
   );
-  const { items, gaps } = await planRetirement(send, folder);
+  const { items, gaps } = await planRetirement(send, shown);
   const isDone = gaps.length === 0 && items.every((each) => isOwnGrant(each) && isRemovable(each));
   if (isDone) await removeAll(send, items, options);
   return { left: isDone ? [] : items, gaps };
 }
 
 /** The secrets go in batches, so that most applications lose all of theirs in one step. */
-async function removeAll(send: Send, items: readonly PlannedItem[], options: Options) {
+async function removeAll(send: Send, items: readonly PlannedItem[], options: Removing) {
   const { overrideProtection, onRemoved } = options;
   const secrets = items.filter(({ kind }) => kind === "secret");
   for (const item of items) {
@@ -184,7 +228,7 @@ async function removeAll(send: Send, items: readonly PlannedItem[], options: Opt
   }
 }
 
-async function remove(send: Send, item: PlannedItem, { overrideProtection }: Options) {
+async function remove(send: Send, item: PlannedItem, { overrideProtection }: Removing) {
   const [operation, request] = findRemoval(item) ?? [];
   if (operation === undefined || request === undefined) return;
   const writesSecret = item.kind === "replicas" || item.kind === "leased_secret";

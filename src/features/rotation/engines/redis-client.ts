@@ -1,6 +1,7 @@
 // Connections to the nodes of a Redis or Valkey deployment: primaries, replicas and cluster
 // members. Redis does not replicate users, so each node must be changed separately.
 import { lookup } from "node:dns/promises";
+import { isIP } from "node:net";
 import {
   checkServerIdentity,
   createSecureContext,
@@ -32,7 +33,9 @@ export async function openRedis(login: RedisLogin, signal: AbortSignal): Promise
     const errors = certificateNames.map((name) => checkServerIdentity(name, certificate));
     return errors.includes(undefined) ? undefined : errors[0];
   };
-  const tls = { tls: true, checkServerIdentity: checkNames } as const;
+  // Hosted services route by the name in the handshake, where TLS forbids an IP address.
+  const name = isIP(host) === 0 ? { servername: host } : {};
+  const tls = { tls: true, checkServerIdentity: checkNames, ...name } as const;
   // The driver's `createClient` builds a class of 2 MiB for each connection, while `factory`
   // reuses its class. The client needs `RESP` too, although the type of its options omits that key.
   const protocol = { RESP: 2 } as const;

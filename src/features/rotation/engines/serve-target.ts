@@ -3,7 +3,7 @@
 import { Worker } from "node:worker_threads";
 import { assert } from "../../../base/assert.ts";
 import { sharedMonotonicMs } from "../../../base/clock.ts";
-import { compiledProgram } from "../../../base/package-folder.ts";
+import { compiledWorker } from "../../../base/package-folder.ts";
 import type { Session, TimedOrder } from "../strategies/database-engine.ts";
 import { RotationError } from "../functions/rotation-function.ts";
 import type { TargetOrder, TargetOutcome, TargetResponse } from "./target-process.ts";
@@ -49,7 +49,8 @@ function isolate(): void {
   for (const signal of ["SIGUSR1", "SIGHUP", "SIGINT", "SIGTERM"]) {
     process.on(signal, () => undefined);
   }
-  new Worker(compiledProgram("features/rotation/engines/target-process-watch"), {
+  new Worker(compiledWorker("features/rotation/engines/target-process-watch"), {
+    eval: true,
     workerData: Number(process.argv[2]),
   });
 }

@@ -55,6 +55,7 @@ export function planConversion(
   const planWrites = ({ wanted }: RewrittenVariables): Plan =>
     planVariableChanges(sources.folders, new Map([...created, ...wanted]), {
       marksSettings: false,
+      rejectsBroken: true,
     });
 
   // The first pass keeps every existing reference, and then simulates a rotation.

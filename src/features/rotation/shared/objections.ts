@@ -33,6 +33,10 @@ export const objectionMeanings = {
     cause: "a Sentinel logs in as its user",
     remedy: "Give the Sentinel a user of its own.",
   },
+  stopped_sync: {
+    cause: "a sync that copies it is paused or failing",
+    remedy: "Resume or repair the sync, or delete it.",
+  },
   lost_fields: {
     cause: "random-value replaces a whole JSON object that has no field named password",
     remedy: "Keep the rotated value in that field, or in a secret of its own.",
@@ -78,11 +82,6 @@ export function findMeaning({ code = "" }: RotationObjection): Meaning | undefin
 
 export const advisoryWarning =
   "The scheduled rotation does not wait for this. It waits only after a set-up with this release, and only for what the principal who configured it may read.";
-
-/** A retry is the remedy for a rotation that was taken back, so that is no objection to a retry. */
-export function concernsRetry({ objection }: RotationFinding): boolean {
-  return objection?.code !== "taken_back";
-}
 
 /** Returns whether the finding is an objection that nobody has accepted. */
 export function isOpenObjection({ objection }: RotationFinding): boolean {

@@ -36,7 +36,7 @@ export interface Gap {
   readonly kind: "denied" | "failed" | "skipped";
   readonly name: string;
   readonly reason: string;
-  /** There was nothing to compare. */
+  /** There was nothing that a scan can find, so a commit hook lets the commit pass. */
   readonly isEmpty?: true;
 }
 
@@ -49,6 +49,7 @@ export interface Coverage {
 /** A filter would read a leading "!" as a negation. */
 export const prefixForm = /^(?!!)[\w/+=.@!-]{0,512}$/;
 const labels = ["AWSCURRENT", "AWSPREVIOUS", "AWSPENDING"];
+const tooShort = `shorter than ${minBytes} bytes`;
 const maxReferenced = 10_000;
 /** A reference that gives a program no value leaves nothing to look for. */
 const unresolved = ["secret_not_found", "secret_deleted", "version_not_found"];
@@ -77,24 +78,24 @@ export class ValueLoader {
       });
     }
     await this.#readReferenced();
-    for (const [value, origins] of this.#values.origins) {
-      for (const origin of isSearchable(value) ? [] : origins) {
-        this.#gap("skipped", nameOf(origin), `shorter than ${minBytes} bytes, or mostly blank`);
-      }
-    }
+    this.#noteUnsearched();
     if (this.#values.isFull) {
       const limit = `${maxValues} values or ${maxValueMiB} MiB`;
       this.#gap("failed", "further secrets", `a scan holds ${limit}; use a longer prefix`);
     }
-    this.#requireValues();
+    if (this.#read.size === 0) this.#empty("all values", "no secret was read");
     return { secrets: this.#read.size, gaps: this.#gaps };
   }
 
-  #requireValues(): void {
-    const values = [...this.#values.origins.keys()];
-    if (this.#read.size === 0) this.#empty("all values", "no secret was read");
-    else if (values.length > 0 && !values.some(isSearchable)) {
-      this.#empty("all values", "none is long enough to search for");
+  /** A previous value cannot be replaced any more, so its gap could never be closed. */
+  #noteUnsearched(): void {
+    for (const [value, origins] of this.#values.origins) {
+      const isWanted = this.#values.wanted.has(value);
+      for (const origin of isWanted && isSearchable(value) ? [] : origins) {
+        if (!isWanted) this.#gap("skipped", nameOf(origin), "a common word or number");
+        else if (origin.label === "AWSPREVIOUS") this.#gap("skipped", nameOf(origin), tooShort);
+        else this.#empty(nameOf(origin), `${tooShort}; replace it, or mark it as a setting`);
+      }
     }
   }
 

@@ -1,13 +1,13 @@
 // Finds many values in text without blanks. Each form of a value is indexed by eight of its bytes,
 // its anchor, so the time for a byte of text hardly depends on the number of values. The index has
 // the hashes of the anchor's first and last seven bytes, so the search can skip every second byte.
+// If a value has only six or seven bytes, all anchors are that short.
 import { withoutEscapes } from "./escapes.ts";
 import { folded, sextets } from "./transfer-encodings.ts";
 import {
-  anchorBytes,
   bytesOf,
   byteString,
-  isSearchable,
+  minBytes,
   quoting,
   textOf,
   withoutBlanks,
@@ -26,18 +26,30 @@ interface Pattern {
   readonly next: Pattern | undefined;
 }
 
+const maxAnchorBytes = 8;
+
 export class Patterns {
   /** No match is longer. */
   maxLength = 0;
   readonly #byHash = new Map<number, Pattern>();
   /** Two bits for each hash. It fits the CPU's cache, and rules most positions out. */
   readonly #filter = new Int32Array(2 ** 17);
+  readonly #anchorBytes: number;
+  /** Selects the bytes of a hash that precede its last four. */
+  readonly #highMask: number;
 
-  constructor(values: Iterable<ByteString>) {
-    for (const value of [...values].filter(isSearchable)) {
-      for (const bytes of new Set(spellingsOf(value))) {
-        if (bytes.length >= anchorBytes) this.#add(value, bytes, bytes);
-      }
+  /** Each value must be searchable. */
+  constructor(values: readonly ByteString[]) {
+    const spelled = values.map((value) => ({
+      value,
+      spellings: new Set(spellingsOf(value).filter(({ length }) => length >= minBytes)),
+    }));
+    this.#anchorBytes = spelled
+      .flatMap(({ spellings }) => [...spellings])
+      .reduce((least, { length }) => Math.min(least, length), maxAnchorBytes);
+    this.#highMask = 256 ** (this.#anchorBytes - 5) - 1;
+    for (const { value, spellings } of spelled) {
+      for (const bytes of spellings) this.#add(value, bytes, bytes);
       const lines = value.split(/\r?\n/);
       for (const bytes of new Set([value, lines.join("\n"), lines.join("\r\n")])) {
         for (const lead of [0, 1, 2]) {
@@ -51,10 +63,11 @@ export class Patterns {
 
   search(text: Uint8Array, onMatch: (value: ByteString, start: number) => void): void {
     const filter = this.#filter;
+    const highMask = this.#highMask;
     for (let at = 1, high = 0, low = 0; at < text.length; at += 2) {
       high = (high << 16) | (low >>> 16);
       low = (low << 16) | ((folded[text[at - 1] ?? 0] ?? 0) << 8) | (folded[text[at] ?? 0] ?? 0);
-      const hash = hashOf(high, low);
+      const hash = hashOf(high & highMask, low);
       if ((~(filter[hash >> 13] ?? 0) & bitsOf(hash)) !== 0) continue;
       for (let each = this.#byHash.get(hash); each !== undefined; each = each.next) {
         if (matches(each, text, at - each.offset)) onMatch(each.value, at - each.offset);
@@ -65,14 +78,14 @@ export class Patterns {
   /** Prefers an unused anchor, because many values share a prefix such as `postgres://`. */
   #add(value: ByteString, bytes: ByteString, text: ByteString, skippedBits?: number): void {
     // The first character of base64 may depend on the byte before the value.
-    const minOffset = skippedBits === undefined ? anchorBytes - 1 : anchorBytes;
+    const minOffset = skippedBits === undefined ? this.#anchorBytes - 1 : this.#anchorBytes;
     let [offset, high, low, before, hash] = [-1, 0, 0, 0, 0];
     const isUsed = (): boolean => this.#byHash.has(before) || this.#byHash.has(hash);
     while (offset < minOffset || (isUsed() && offset < text.length - 1)) {
       offset += 1;
       high = (high << 8) | (low >>> 24);
       low = (low << 8) | (folded[text.charCodeAt(offset)] ?? 0);
-      [before, hash] = [hash, hashOf(high, low)];
+      [before, hash] = [hash, hashOf(high & this.#highMask, low)];
     }
     for (const [key, last] of [
       [before, offset - 1],
@@ -91,9 +104,9 @@ export class Patterns {
   }
 }
 
-/** Of the last seven bytes. It has 30 bits, which V8 stores without allocating. */
+/** The hash has 30 bits, which V8 stores without allocating. */
 function hashOf(high: number, low: number): number {
-  const sum = Math.imul(high & 0xff_ffff, 0x9e37_79b1) ^ low;
+  const sum = Math.imul(high, 0x9e37_79b1) ^ low;
   return Math.imul(sum ^ (sum >>> 15), 0x85eb_ca6b) >>> 2;
 }
 

@@ -41,7 +41,7 @@ export class Scanner {
 
   constructor(values: KnownValues) {
     this.#values = values;
-    this.#patterns = new Patterns(values.origins.keys());
+    this.#patterns = new Patterns(values.searched);
     const overlap = Math.max(this.#patterns.maxLength, tokenBytes);
     const inWindow = (window: TextWindow, depth = 0): void => {
       this.#search(window, depth === 0 ? this.#findings : this.#innerFindings);

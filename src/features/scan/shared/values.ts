@@ -2,6 +2,7 @@
 import { sensitivityOf, type Sensitivity } from "../../../contract/sensitive.ts";
 import { partsOf } from "../../../contract/value-parts.ts";
 import type { Value } from "../../../contract/secret-value.ts";
+import { isCommon } from "./common-values.ts";
 
 /** One character for each byte. Unlike an array, it can be the key of a map. */
 export type ByteString = string;
@@ -13,15 +14,15 @@ export interface Origin {
   readonly field?: string | undefined;
 }
 
-/** Shorter values, such as `postgres`, occur everywhere. */
-export const minBytes = 12;
 /** The search ignores blanks, and needs this many other bytes. */
-export const anchorBytes = 8;
+export const minBytes = 6;
 export const maxValues = 100_000;
 export const maxValueMiB = 32;
 
 export class KnownValues {
   readonly origins = new Map<ByteString, Origin[]>();
+  /** Those of `origins` that must not leak. The others are common words, and only show a reuse. */
+  readonly wanted = new Set<ByteString>();
   /** How many values and fields were left out as settings. */
   plainCount = 0;
   readonly #ignoredFields: readonly string[];
@@ -46,12 +47,22 @@ export class KnownValues {
     const whole = byteString(secretBinary ?? secretString ?? "");
     const text = secretString ?? textOf(whole);
     for (const { value: part, field, kind } of partsOf(text, undefined, sensitivity)) {
-      const value = part === text ? whole : byteString(part);
+      // A final newline is an accident of how the value was stored.
+      const value = (part === text ? whole : byteString(part)).replace(/\r?\n$/, "");
+      const isWanted = !isCommon(part, { secret: origin.secret, field, text });
       const isIgnored = field !== undefined && this.#ignoredFields.includes(field);
-      if (part !== text && (isIgnored || !isSearchable(value))) continue;
-      if (!this.#includesPlain && kind !== "sensitive") this.plainCount += 1;
-      else this.#put(value, field === undefined ? origin : { ...origin, field });
+      if (part !== text && (isIgnored || !isWanted || !isSearchable(value))) continue;
+      if (!this.#includesPlain && kind !== "sensitive") {
+        this.plainCount += 1;
+        continue;
+      }
+      this.#put(value, field === undefined ? origin : { ...origin, field });
+      if (isWanted && (kind === "sensitive" || isSearchable(value))) this.wanted.add(value);
     }
+  }
+
+  get searched(): ByteString[] {
+    return [...this.wanted].filter(isSearchable);
   }
 
   /** The origins of each value that more than one secret holds. */
@@ -61,10 +72,7 @@ export class KnownValues {
     );
   }
 
-  #put(value: ByteString, origin: Origin): void {
-    // A final newline is an accident of how the value was stored.
-    const trimmed = value.replace(/\r?\n$/, "");
-    const key = isSearchable(value) === isSearchable(trimmed) ? trimmed : value;
+  #put(key: ByteString, origin: Origin): void {
     const origins = this.origins.get(key);
     const isNew = ({ secret, label, field }: Origin): boolean =>
       secret !== origin.secret || label !== origin.label || field !== origin.field;
@@ -76,7 +84,7 @@ export class KnownValues {
 }
 
 export function isSearchable(value: ByteString): boolean {
-  return value.length >= minBytes && withoutBlanks(value).length >= anchorBytes;
+  return withoutBlanks(value).length >= minBytes;
 }
 
 /** Blanks are the space and the control characters below it. */

@@ -6,13 +6,11 @@
 //   GET  anything else                   static files
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { hasBatch } from "../../../contract/batch-limits.ts";
-import { join } from "node:path";
 import { originOf } from "../../../core/api/auth/client-address.ts";
 import { malformedHead } from "../../../core/api/auth/sigv4.ts";
 import type { UnaryName } from "../../../core/api/api-request.ts";
 import type { Pipeline } from "../../../core/api/pipeline.ts";
 import { fromWire, toWire } from "../../../base/message-shape.ts";
-import { packageFolder } from "../../../base/package-folder.ts";
 import { decodeConsoleRequest } from "../../../contract/codec.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { operations, publicOperationNamed, type CallName } from "../../../contract/operations.ts";
@@ -47,7 +45,7 @@ const maxBatchBytes = 4 * 1024 * 1024;
 export class ConsoleGateway {
   readonly #deps: ConsoleGatewayDeps;
   readonly #signIn: SignInRoutes;
-  readonly #files = new StaticFiles(join(packageFolder(), "dist/console"));
+  readonly #files = new StaticFiles();
   readonly #budget = new BodyBudget({ bytes: 16 * maxBatchBytes, networkBytes: 2 * maxBatchBytes });
   /** By the path after /console/api/. All are POST. */
   readonly #routes = new Map<string, Route>([
@@ -74,7 +72,8 @@ export class ConsoleGateway {
       ]);
     }
     if (!path.startsWith("/console/api/") && (http.method === "GET" || http.method === "HEAD")) {
-      return this.#files.serve(path.slice("/console/".length), http, response);
+      this.#files.serve(path.slice("/console/".length), http, response);
+      return Promise.resolve();
     }
     const [operation, serve] = this.#routeOf(http.method === "POST" ? path : "");
     const guarded = (exchange: Exchange): Promise<void> => {

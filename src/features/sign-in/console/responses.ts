@@ -60,8 +60,8 @@ export interface ErrorBody {
   readonly requestId: string;
   readonly decisionId: string | undefined;
   readonly denial: Denial | undefined;
-  /** These are the fields of the error `environment_protected`. */
-  readonly protection: object | undefined;
+  /** This is the environment that the error `environment_protected` names. */
+  readonly environment: string | undefined;
   readonly status: number;
 }
 
@@ -91,8 +91,10 @@ export function errorBody(request: ApiRequest, error: unknown): ErrorBody {
     requestId: request.requestId,
     decisionId: decisionIn(refused) ?? request.denials?.at(-1),
     denial: refused?.refusal.code === "access_denied" ? refused.refusal.facts : undefined,
-    protection:
-      refused?.refusal.code === "environment_protected" ? refused.refusal.facts : undefined,
+    environment:
+      refused?.refusal.code === "environment_protected"
+        ? refused.refusal.facts.environment
+        : undefined,
     status: (code && httpStatus.get(wireStatus[code].grpc)) ?? 500,
   };
 }

@@ -1,8 +1,8 @@
 // Serves the console's build from memory. A request selects an entry of a map, never a file.
-import { readdir, readFile } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { extname, join } from "node:path";
+import { extname } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
+import { listPackageFiles, readPackageFile } from "../../../base/package-folder.ts";
 import { securityHeaders } from "./responses.ts";
 
 interface StaticFile {
@@ -10,6 +10,8 @@ interface StaticFile {
   readonly brotli: Buffer;
   plain?: Buffer;
 }
+
+const folder = "dist/console";
 
 const contentTypes: Readonly<Record<string, string>> = {
   ".css": "text/css; charset=utf-8",
@@ -21,19 +23,12 @@ const contentTypes: Readonly<Record<string, string>> = {
 };
 
 export class StaticFiles {
-  readonly #folder: string;
   /** Read at the first request and all at once, so that an upgrade on disk cannot mix builds. */
-  #files: Promise<ReadonlyMap<string, StaticFile>> | undefined;
-
-  constructor(folder: string) {
-    this.#folder = folder;
-  }
+  #files: ReadonlyMap<string, StaticFile> | undefined;
 
   /** `path` is relative to /console/. A path outside assets/ is a deep link to the page. */
-  async serve(path: string, http: IncomingMessage, response: ServerResponse): Promise<void> {
-    const files = await (this.#files ??= load(this.#folder)).catch(() => {
-      this.#files = undefined;
-    });
+  serve(path: string, http: IncomingMessage, response: ServerResponse): void {
+    const files = (this.#files ??= load());
     const isAsset = path.startsWith("assets/");
     const file = files?.get(isAsset ? path : "index.html");
     if (file === undefined) {
@@ -60,13 +55,17 @@ function acceptsBrotli({ headers }: IncomingMessage): boolean {
   return /\bbr\b(?!;q=0(?:,|$))/.test(headers["accept-encoding"] ?? "");
 }
 
-async function load(folder: string): Promise<ReadonlyMap<string, StaticFile>> {
+/** Returns undefined if the build cannot be read, as while npm replaces the package. */
+function load(): ReadonlyMap<string, StaticFile> | undefined {
   const files = new Map<string, StaticFile>();
-  for (const name of await readdir(folder, { recursive: true })) {
-    if (!name.endsWith(".br")) continue;
-    const path = name.slice(0, -".br".length);
-    const type = contentTypes[extname(path)] ?? "application/octet-stream";
-    files.set(path, { type, brotli: await readFile(join(folder, name)) });
+  try {
+    for (const name of listPackageFiles(folder).filter((each) => each.endsWith(".br"))) {
+      const path = name.slice(0, -".br".length);
+      const type = contentTypes[extname(path)] ?? "application/octet-stream";
+      files.set(path, { type, brotli: readPackageFile(`${folder}/${name}`) });
+    }
+  } catch {
+    return undefined;
   }
   return files;
 }

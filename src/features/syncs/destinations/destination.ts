@@ -1,7 +1,7 @@
 // What a kind of destination supplies. To add one, write a file like github.ts, and list it in
 // table.ts.
-import type { Connection } from "../requests/connection.ts";
-import type { Ledger } from "./ledger.ts";
+import type { Connection, ErrorTable } from "../requests/connection.ts";
+import type { Ledger, Writer } from "./ledger.ts";
 import type { RateLimit } from "../requests/pacer.ts";
 
 /** A variable, as the destination should have it. */
@@ -10,8 +10,10 @@ export interface Copy {
   readonly value: string;
   /** Changes with each version in the variable's chain. */
   readonly digest: string;
-  /** The last change of a secret in that chain. */
+  /** When the newest of those versions was created. */
   readonly date: number;
+  /** When the variable's own secret was created. */
+  readonly createdAt: number;
   readonly isSetting: boolean;
 }
 
@@ -19,6 +21,8 @@ export interface Entry {
   readonly stamp: string;
   /** The rest of a sentence that says why no sync may change it. */
   readonly obstacle?: string | undefined;
+  /** Whether it must be written although it has the copy's value, such as to change its type. */
+  readonly isOutdated?: (copy: Copy) => boolean;
 }
 
 export interface Observation {
@@ -38,8 +42,13 @@ export interface Target {
   readonly ids: readonly string[];
   /** The result of `parseCredential`. */
   readonly credential: string;
-  /** The sync's ID, and its name for people who see a copy. */
-  readonly sync: { readonly id: string; readonly title: string };
+  readonly writer: Writer;
+  /** The sync's name, for people who see a copy. */
+  readonly title: string;
+  /** By name: the stamp that it had in the plan which an owner has accepted. */
+  readonly adopted: ReadonlyMap<string, string>;
+  /** A node or a region below feature level 20 may take the sync over. */
+  readonly keepsLedgerVariable: boolean;
   readonly connection: Connection;
   readonly uuid: () => string;
 }
@@ -54,23 +63,29 @@ export interface Identity {
 interface Observable {
   identify(): Promise<Identity>;
   /** Its last request must read the ledger. The other methods rely on the last observation. */
-  observe(): Promise<Observation>;
-  saveLedger(text: string): Promise<void>;
+  observe(remembered: Ledger | undefined): Promise<Observation>;
+  saveLedger(ledger: Ledger): Promise<void>;
+  /** Changes nothing, and throws if the credential lacks a permission for a later change. */
+  tryPermissions?(): Promise<void>;
+  /** Returns a sentence for each way in which a program there may not get just these copies. */
+  listOverrides?(copies: readonly Copy[]): readonly string[];
+  /** Returns the names that should be readable there, and must be created again for that. */
+  listUnreadable?(copies: readonly Copy[]): readonly string[];
 }
 
-interface OfVariables extends Observable {
-  put(copy: Copy): Promise<void>;
+export interface OfVariables extends Observable {
+  /** Returns the new stamp, if the destination reports that. */
+  put(copy: Copy, ledger: Ledger): Promise<string | undefined>;
   remove(name: string): Promise<void>;
 }
 
 interface OfOneValue extends Observable {
-  replace(copies: readonly Copy[]): Promise<void>;
+  replace(copies: readonly Copy[], date: number): Promise<void>;
 }
 
 export type Store = OfVariables | OfOneValue;
 
-export interface DestinationKind {
-  readonly title: string;
+export interface DestinationKind extends ErrorTable {
   /** The forms of `--to`, for an error. */
   readonly forms: string;
   /** Matches all after the kind's colon. Each captured part must be safe in a URL's path. */
@@ -83,13 +98,20 @@ export interface DestinationKind {
   /** Tells apart the destinations that have the same IDs. */
   readonly findPlace: (parts: Parts) => string;
   readonly ledgerPlace: string;
+  /** Each copy carries a part of the ledger, and the region must remember the stamps. */
+  readonly isLedgerInCopies?: true;
   readonly rateLimits: readonly RateLimit[];
   /** What a credential looks like, for an error. */
   readonly credentialForm: string;
   readonly parseCredential: (text: string) => string | undefined;
   readonly toStoredName: (name: string) => string;
+  /** Whether the destination hands a variable of this name to everyone. */
+  readonly isPublic?: (name: string) => boolean;
   /** Returns a sentence if the destination cannot hold the copies beside what it has. */
-  readonly findProblem: (copies: readonly Copy[], observation: Observation) => string | undefined;
+  readonly findProblem: (
+    copies: readonly Copy[],
+    entries: Observation["entries"],
+  ) => string | undefined;
   readonly warn: (copies: readonly Copy[], parts: Parts) => readonly string[];
   readonly open: (target: Target) => Store;
 }
@@ -101,6 +123,6 @@ export function parseToken(text: string): string | undefined {
   return /^(?:(?:export )?[A-Z_]+=)?(["']?)([\w.~+/-]{8,512})\1$/.exec(text.trim())?.[2];
 }
 
-export function countNames(copies: readonly Copy[], { entries }: Observation): number {
+export function countNames(copies: readonly Copy[], entries: Observation["entries"]): number {
   return new Set([...entries.keys(), ...copies.map(({ name }) => name)]).size;
 }

@@ -2,9 +2,9 @@
 // be read back nor carry a comment, so the ledger is an Actions variable beside the secrets.
 import { z } from "zod";
 import { loadSealedBox, publicKeyBytes } from "../../../core/crypto/sealed-box.ts";
-import { SyncError, type Request } from "../requests/connection.ts";
+import { SyncError, type KnownError, type Request } from "../requests/connection.ts";
 import { listNames } from "../shared/words.ts";
-import { parseLedger, toStamp } from "./ledger.ts";
+import { formatLedger, parseLedger, toStamp } from "./ledger.ts";
 import {
   countNames,
   ledgerName,
@@ -32,10 +32,29 @@ const keySchema = z.object({
   key: z.string().refine((key) => Buffer.from(key, "base64").length === publicKeyBytes),
 });
 
+/** GitHub's errors have no codes, so these patterns match their messages. */
+const knownErrors: readonly KnownError[] = [
+  [/rate limit/i, "throttled"],
+  [/^Bad credentials/, "credential", "The credential is wrong, or has expired."],
+  [
+    /^Resource not accessible|^Must have admin rights/,
+    "credential",
+    "The credential lacks a permission.",
+  ],
+  [/SAML enforcement/, "credential", "The credential is not authorized for the organization."],
+  [
+    /^Not Found$/,
+    "credential",
+    "It does not exist, or the credential has no access to it. A private repository has environments only on a paid plan.",
+  ],
+  [/^Already exists/, "passing", "Someone else has created it meanwhile."],
+];
+
 export const github: DestinationKind = {
   title: "GitHub",
   forms: "github:OWNER/REPOSITORY or github:OWNER/REPOSITORY/ENVIRONMENT",
-  pattern: /^(\w[\w-]{0,38})\/(?!\.+(?:\/|$))([\w.-]{1,100})(?:\/(\w[\w .-]{0,254}))?$/,
+  pattern:
+    /^(\w[\w-]{0,38})\/(?!\.+(?:\/|$))([\w.-]{1,100})(?:\/(?!(?:.*\/)?\.+(?:\/|$))(\P{Cc}{1,255}))?$/u,
   accountPattern: /^\w[\w-]{0,38}$/,
   findAccount: ([owner]) => owner,
   findUsualUrl: () => usualUrl,
@@ -48,6 +67,8 @@ export const github: DestinationKind = {
     { methods: ["GET"], count: 480, windowMs: 62_000 },
     { methods: ["GET", ...writes], count: 4_800, windowMs: 3_600_000 },
   ],
+  knownErrors,
+  findErrorCode: (json) => z.object({ message: z.string() }).safeParse(json).data?.message,
   credentialForm: "one token of GitHub, such as github_pat_…",
   parseCredential: parseToken,
   toStoredName: (name) => name.toUpperCase(),
@@ -62,14 +83,14 @@ export const github: DestinationKind = {
   open,
 };
 
-function findProblem(copies: readonly Copy[], observation: Observation): string | undefined {
+function findProblem(copies: readonly Copy[], entries: Observation["entries"]): string | undefined {
   for (const { name, value } of copies) {
     if (!/^(?!GITHUB_)[A-Z_]\w{0,254}$/.test(name)) {
       return `GitHub does not accept the name ${name}. A name has only letters, digits and underscores, and begins with neither a digit nor GITHUB_.`;
     }
     if (Buffer.byteLength(value) > maxValueBytes) return `${name} exceeds GitHub's limit of 48 KB.`;
   }
-  const count = countNames(copies, observation);
+  const count = countNames(copies, entries);
   if (count <= maxSecrets) return undefined;
   return `GitHub holds at most ${maxSecrets} secrets there, and there would be ${count} before the sync deletes any.`;
 }
@@ -107,7 +128,7 @@ function open({ parts, url = usualUrl, ids, credential, connection }: Target): S
   let publicKey: z.infer<typeof keySchema> | undefined;
 
   const identify: Store["identify"] = async () => {
-    const response = await connection.read(toRequest("find the repository", "GET", repository));
+    const response = await connection.read(toRequest("read the repository", "GET", repository));
     const expiry = String(response.headers["github-authentication-token-expiration"]);
     connection.credentialExpiresAt = Date.parse(expiry) || undefined;
     const found = connection.parse(repositorySchema, response);
@@ -135,27 +156,34 @@ function open({ parts, url = usualUrl, ids, credential, connection }: Target): S
         : undefined;
       return { text, ledger: parseLedger(text), entries };
     },
-    async saveLedger(value) {
+    async saveLedger(ledger) {
       const [method, path] = hasLedger
         ? ["PATCH", `variables/${ledgerName}`]
         : ["POST", "variables"];
-      const json = { name: ledgerName, value };
+      const json = { name: ledgerName, value: formatLedger(ledger) };
       await connection.write(toRequest("write a variable", method, `${scope}/${path}`, json));
     },
     async put(copy) {
       const asking = toRequest("get the public key", "GET", `${scope}/secrets/public-key`);
       publicKey ??= connection.parse(keySchema, await connection.read(asking));
-      const box = (await loadSealedBox())(copy.value, Buffer.from(publicKey.key, "base64"));
       const json = {
         key_id: publicKey.key_id,
-        encrypted_value: Buffer.from(box).toString("base64"),
+        encrypted_value: await encrypt(copy, publicKey.key),
       };
       const address = `${scope}/secrets/${copy.name}`;
       await connection.write(toRequest(`write ${copy.name}`, "PUT", address, json));
+      return undefined;
     },
     async remove(secret) {
-      const request = toRequest("delete a secret", "DELETE", `${scope}/secrets/${secret}`);
+      const request = toRequest(`delete ${secret}`, "DELETE", `${scope}/secrets/${secret}`);
       await connection.write({ ...request, accepts: [404] });
     },
   };
+}
+
+/** The key and the result are in base64. */
+async function encrypt({ value }: Copy, publicKey: string): Promise<string> {
+  const box = (await loadSealedBox())(value, Buffer.from(publicKey, "base64"));
+  if (box !== undefined) return Buffer.from(box).toString("base64");
+  throw new SyncError("lasting", "GitHub's public key for the secrets is one that cannot encrypt.");
 }

@@ -20,7 +20,7 @@ export interface Written {
 }
 
 export interface Ledger extends Writer {
-  /** The environment's date of change, as of the last write. */
+  /** The environment's date of change as of the last write. It rises with each write. */
   readonly date: number;
   /** The writer has taken over, and has yet to show that it undoes nothing. */
   readonly isNew: boolean;
@@ -29,6 +29,15 @@ export interface Ledger extends Writer {
 
 /** The stamp of a name whose write may or may not have taken effect. */
 export const pending = "pending";
+
+export function isSameWriter(one: Writer, other: Writer | undefined): boolean {
+  return one.sync === other?.sync && one.region === other.region && one.epoch === other.epoch;
+}
+
+/** The region's name breaks a tie, as it does for the identities themselves. */
+export function isLater(one: Writer, other: Writer): boolean {
+  return one.epoch === other.epoch ? one.region > other.region : one.epoch > other.epoch;
+}
 
 const header =
   /^holdfast-1 sync=(\w{1,32}) region=([\w-]{1,64}) epoch=(\d{1,15}) date=(\d{1,15})( new)?(?= |$)/;

@@ -3,6 +3,7 @@
 // ledger. An error has a response's status, but never its body, which may repeat a value.
 import type { z } from "zod";
 import type { Clock } from "../../../base/clock.ts";
+import { jsonIfAny } from "../../../base/json-object.ts";
 import { failureOf, type OutboundResponse } from "../../../base/outbound-http.ts";
 import { HostError } from "../../../core/services/outbound-hosts.ts";
 import type { Pacer } from "./pacer.ts";
@@ -16,6 +17,7 @@ const freshMs = 5_000;
  */
 export const quietMs = 20_000;
 
+const timeoutMs = 10_000;
 const defaultHoldMs = 60_000;
 const maxHoldMs = 3_600_000;
 
@@ -35,7 +37,7 @@ export class SyncError extends Error {
 export class Interruption extends Error {}
 
 export interface Request {
-  /** Completes the sentence "The sync could not …", such as "list the secrets". */
+  /** Completes the words "the sync tried to …", such as "list the secrets". */
   readonly purpose: string;
   readonly method: string;
   readonly url: URL;
@@ -45,9 +47,22 @@ export interface Request {
   readonly accepts?: readonly number[];
 }
 
-export interface ConnectionDeps extends Pick<Outgoing, "ca" | "signal"> {
+/** The pattern matches the maker's code for an error, and the sentence gives its cause. */
+export type KnownError =
+  | readonly [pattern: RegExp, kind: "throttled"]
+  | readonly [pattern: RegExp, kind: SyncError["kind"], cause: string];
+
+export interface ErrorTable {
   /** Messages call the destination by this name, such as GitHub. */
   readonly title: string;
+  readonly knownErrors: readonly KnownError[];
+  /** The result is never shown, because it may repeat a value. */
+  readonly findErrorCode: (json: unknown, body: string) => string | undefined;
+}
+
+export interface ConnectionDeps extends ErrorTable, Pick<Outgoing, "ca" | "signal"> {
+  /** No request outlasts this time on the monotonic clock. */
+  readonly deadlineMs?: number | undefined;
   /** This digest tells the credential from others of the same account. */
   readonly credentialId: string;
   readonly send: Send;
@@ -129,17 +144,18 @@ export class Connection {
     }
   }
 
-  throttled(ms = defaultHoldMs): SyncError {
+  #throttled(ms = defaultHoldMs): SyncError {
     const { pacer, credentialId, title } = this.#deps;
     pacer.hold(credentialId, Math.min(Math.max(ms, 1_000), maxHoldMs));
     return new SyncError("passing", `${title} limits the rate of requests.`);
   }
 
   async #send({ method, url, headers, body }: Request): Promise<OutboundResponse> {
-    const { send, pacer, ca, signal } = this.#deps;
+    const { send, pacer, ca, signal, clock, deadlineMs = Infinity } = this.#deps;
+    const limitMs = Math.min(timeoutMs, deadlineMs - clock.monotonicMs());
     pacer.note(method);
     try {
-      return await send({ method, url, headers, body, ca, signal });
+      return await send({ method, url, headers, body, ca, signal, timeoutMs: limitMs });
     } catch (error) {
       if (error instanceof HostError) {
         throw new SyncError(
@@ -156,36 +172,39 @@ export class Connection {
     }
   }
 
-  #judge({ purpose, accepts = [] }: Request, response: OutboundResponse): OutboundResponse {
-    const { status, headers } = response;
-    const { title, clock } = this.#deps;
+  #judge(request: Request, response: OutboundResponse): OutboundResponse {
+    const { status } = response;
+    if ((status >= 200 && status < 300) || request.accepts?.includes(status)) return response;
+    throw this.explain(request, response);
+  }
+
+  /** Classifies a failure. `json` is the part of the response that describes it. */
+  explain(
+    { purpose }: Request,
+    { status, headers, body }: OutboundResponse,
+    json = jsonIfAny(body),
+  ): SyncError {
+    const { title, clock, knownErrors, findErrorCode } = this.#deps;
+    const code = findErrorCode(json, body) ?? "";
+    const known = knownErrors.find(([pattern]) => pattern.test(code)) ?? explainStatus(status);
     const isSpent = headers["x-ratelimit-remaining"] === "0";
-    if (status === 429 || (status === 403 && (isSpent || "retry-after" in headers))) {
+    if (known[1] === "throttled" || (status === 403 && (isSpent || "retry-after" in headers))) {
       const resetMs = isSpent ? Number(headers["x-ratelimit-reset"]) * 1_000 - clock.now() : NaN;
-      throw this.throttled(Number(headers["retry-after"]) * 1_000 || resetMs || undefined);
+      return this.#throttled(Number(headers["retry-after"]) * 1_000 || resetMs || undefined);
     }
-    if ((status >= 200 && status < 300) || accepts.includes(status)) return response;
-    const failure = `The sync could not ${purpose}: ${title} responded with HTTP ${status}.`;
-    if (status >= 500) throw new SyncError("passing", failure);
-    if (status < 400) {
-      const advice =
-        "A redirect is not followed. If the destination was renamed, delete the sync, and create it again with --adopt.";
-      throw new SyncError("lasting", `${failure} ${advice}`);
-    }
-    if (status === 401) {
-      throw new SyncError(
-        "credential",
-        `The credential is wrong, or has expired: ${title} responded with HTTP 401.`,
-      );
-    }
-    const cause = credentialCauses.get(status);
-    throw cause
-      ? new SyncError("credential", `${failure} ${cause}`)
-      : new SyncError("lasting", failure);
+    const failure = `${title} responded with HTTP ${status} when the sync tried to ${purpose}.`;
+    return new SyncError(known[1], `${failure} ${known[2]}`);
   }
 }
 
-const credentialCauses = new Map([
-  [403, "The credential lacks a permission, or has expired."],
-  [404, "The destination does not exist, or the credential has no access to it."],
-]);
+/** Says what HTTP's status alone tells, if the maker's table does not have the error. */
+function explainStatus(status: number): KnownError {
+  const any = /^/;
+  if (status === 429) return [any, "throttled"];
+  if (status === 401) return [any, "credential", "The credential is wrong, or has expired."];
+  if (status >= 500) return [any, "passing", "The fault is at the destination."];
+  if (status < 300 || status >= 400) return [any, "lasting", "Holdfast does not know this error."];
+  const advice =
+    "If the destination was renamed, delete the sync, and create it again with --adopt.";
+  return [any, "lasting", `A redirect is not followed. ${advice}`];
+}

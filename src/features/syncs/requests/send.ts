@@ -18,6 +18,7 @@ export interface Outgoing {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | undefined;
   readonly ca: string | undefined;
+  readonly timeoutMs: number;
   /** Aborts when the node stops. */
   readonly signal: AbortSignal;
 }
@@ -25,7 +26,6 @@ export interface Outgoing {
 /** Rejects with `HostError` if nothing was sent, and with any other error if that is unknown. */
 export type Send = (request: Outgoing) => Promise<OutboundResponse>;
 
-const timeoutMs = 10_000;
 const maxBytes = 4 * 1024 * 1024;
 
 /** Returns a sentence without its final period if this node's configuration forbids the URL. */
@@ -39,7 +39,7 @@ export function findHostProblem(url: string, all: FunctionRules): string | undef
 
 export function createSend(all: FunctionRules): Send {
   const rules = all.syncs ?? all;
-  return async ({ url, signal: stopping, ...request }) => {
+  return async ({ url, signal: stopping, timeoutMs, ...request }) => {
     const problem = findHostProblem(url.origin, all);
     const address = urlAddress(url.origin);
     if (problem !== undefined || address === undefined) {

@@ -12,8 +12,9 @@ import type { History, HistoryEntry, PurgedSecret } from "../../../core/secrets/
 import { markMerged, stateAt, type PastState } from "../../../core/secrets/past-state.ts";
 import { currentLabel, type SecretRecord } from "../../../core/secrets/secret.ts";
 import { recordsOf } from "../../../core/services/all-records.ts";
+import { findRetiredSince } from "../../../core/services/authorization/retired-folders.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
-import { hasSurvived, withUnrecordedVersions } from "../secret-history.ts";
+import { hasSurvived, maySeePurged, withUnrecordedVersions } from "../secret-history.ts";
 
 /** Stands for a version that is no longer stored. It is never decrypted. */
 const lostVersion = { createdAt: epochMs(0), keyRef: "", fingerprint: new Uint8Array() };
@@ -119,6 +120,7 @@ export class Lifelines {
       for await (const record of recordsOf(view, purgedTable, prefix)) {
         const purged = decodePurged(record);
         if (this.#isSearched(record.id) || hasSurvived(view, purged)) continue;
+        if (this.#isOfEarlierOwner(purged)) continue;
         const earlier = this.#purged.get(purged.name) ?? [];
         this.#purged.set(purged.name, [...earlier, describePurged(purged, this.#now)]);
         hasFound = true;
@@ -126,6 +128,13 @@ export class Lifelines {
       this.#searched.push(prefix);
     }
     return hasFound;
+  }
+
+  /** The past of a later application begins after the retirement, and so has no gap. */
+  #isOfEarlierOwner(purged: PurgedSecret): boolean {
+    const { records } = this.#call.deps.access.known;
+    const isRetired = findRetiredSince(records, purged.name, purged.createdAt) !== undefined;
+    return isRetired && !maySeePurged(this.#call, purged);
   }
 
   #isSearched(id: string): boolean {

@@ -7,7 +7,7 @@
 // server still decrypts it, to learn which variables and references there were. It shows no part.
 import { assert } from "../../../base/assert.ts";
 import { policyAction } from "../../../contract/operations.ts";
-import { markIn, plainTag } from "../../../contract/sensitive.ts";
+import { findVersionMark } from "../../../core/services/secrets/version-marks.ts";
 import { hasStoredValue } from "../../../core/secrets/owning-service.ts";
 import { currentLabel, type SecretRecord } from "../../../core/secrets/secret.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
@@ -78,15 +78,10 @@ export class PastAccess extends SourceCache {
     return this.visibilityOf(this.lifelineOf(past)) !== "hidden";
   }
 
-  /**
-   * The history has no values of tags. If PORT held a password until it became a setting, today's
-   * mark must not reveal that password. So an old version has no mark if the mark has changed.
-   */
-  markAt(past: SecretRecord, at: number): string | undefined {
-    const lifeline = this.lifelineOf(past);
-    const { labels, tags } = lifeline.record;
-    const isCurrent = labels.get(currentLabel) === past.labels.get(currentLabel);
-    return isCurrent || !lifeline.hasTagChanged(plainTag, at) ? markIn(tags) : undefined;
+  findMark(past: SecretRecord, at: number): string | undefined {
+    const versionId = past.labels.get(currentLabel);
+    const { record } = this.lifelineOf(past);
+    return versionId && findVersionMark(this.#call.deps.group.view, record, versionId, at);
   }
 
   /** Notes that the response reveals a part of this version, such as a key or a reference. */

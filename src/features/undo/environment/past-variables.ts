@@ -47,7 +47,7 @@ export function revealSetting(
   const record = recordOf(moment, variable);
   if (access.judge(record) !== "readable") return undefined;
   const value = moment.outline.storedValue(record);
-  const secret = { ...variable.secret, value, mark: access.markAt(record, moment.at) };
+  const secret = { ...variable.secret, value, mark: access.findMark(record, moment.at) };
   const origin = originsIn(variable.prefix, secret).find(({ key }) => key === variable.key);
   if (typeof origin?.value !== "string" || !isSetting(origin)) return undefined;
   access.quote(record);
@@ -90,7 +90,7 @@ export function describeHidden(
   moment: Moment,
   now: Moment,
 ): readonly string[] {
-  const { folders } = moment.outline.snapshot;
+  const { folders, contains, used } = moment.outline.snapshot;
   const isHidden = (record: SecretRecord | undefined): boolean =>
     record !== undefined && !access.isVisible(record);
   const hasDefinition = folders.at(-1)?.definition !== undefined;
@@ -99,15 +99,22 @@ export function describeHidden(
       members.some(isHidden) || (!hasDefinition && partialNotice(call, prefix).isPartial),
   );
   const known = now.outline.snapshot.folders.map(({ prefix }) => prefix);
-  const outside = [...findReferred(moment).map(({ name }) => name), ...findPossiblyUsed(moment)]
-    .filter((name) => !moment.outline.snapshot.contains(name))
-    .map((name) => moment.state.seen.get(name));
+  const outside = [
+    ...findReferred(moment).map(({ name }) => name),
+    ...findPossiblyUsed(moment),
+  ].filter((name) => !contains(name));
+  // Any writer can refer to any name, so the gap must not tell whether an undeclared one exists.
+  const mayBeHidden = (name: string): boolean => {
+    const record = moment.state.seen.get(name);
+    if (record !== undefined || used.has(name)) return isHidden(record);
+    return partialNotice(call, name).isPartial === true;
+  };
   return [
     ...partial.map(({ prefix }) =>
       known.includes(prefix)
         ? `You may not see all secrets of ${prefix}.`
         : "You may not see all secrets of a folder that it included earlier.",
     ),
-    ...(outside.some(isHidden) ? ["You may not see a secret that it uses."] : []),
+    ...(outside.some(mayBeHidden) ? ["You may not see a secret that it uses."] : []),
   ];
 }

@@ -1,7 +1,7 @@
 // The values that a secret had before its current one. A rollback writes an old value as a new
 // version, and so may a repeated deployment, so only the values tell what differs.
-import type { History, UndoSource } from "./values.ts";
-import { isSameValue, type Value } from "../../../contract/secret-value.ts";
+import type { History, MarkedValue, UndoSource } from "./values.ts";
+import { isSameValue } from "../../../contract/secret-value.ts";
 
 const [current, previous] = ["AWSCURRENT", "AWSPREVIOUS"];
 
@@ -10,7 +10,7 @@ export class EarlierValues {
   readonly #history: History;
   /** The versions that had AWSCURRENT, newest first. */
   readonly #holders: readonly string[];
-  readonly #values = new Map<string, Promise<Value>>();
+  readonly #values = new Map<string, Promise<MarkedValue>>();
 
   constructor(source: UndoSource, history: History, labels: ReadonlyMap<string, string>) {
     this.#source = source;
@@ -19,7 +19,7 @@ export class EarlierValues {
   }
 
   /** Reads each version once, since every read is audited. */
-  read(versionId: string): Promise<Value> {
+  read(versionId: string): Promise<MarkedValue> {
     const value =
       this.#values.get(versionId) ?? this.#source.value(this.#history.arn ?? "", versionId);
     this.#values.set(versionId, value);
@@ -31,21 +31,18 @@ export class EarlierValues {
     return this.#holders[await this.#nextDifferent(0)];
   }
 
-  /** A warning if the last change returned to an earlier value, and this version reverses that. */
-  async repeatWarning(versionId: string): Promise<string | undefined> {
-    const { name = "" } = this.#history;
+  /** Whether the last change returned to an earlier value, which a rollback would reverse. */
+  async isRolledBack(): Promise<boolean> {
     try {
       const replaced = await this.#nextDifferent(0);
-      const isRepeat =
+      return (
         replaced + 1 < this.#holders.length &&
-        (await this.#hasValueOf(replaced, versionId)) &&
-        (await this.#hasValueOf(await this.#nextDifferent(replaced), this.#holders[0] ?? ""));
-      if (!isRepeat) return undefined;
-      return `${name} was already rolled back. This undoes that rollback, and brings back the value that it replaced.`;
+        (await this.#hasValueOf(await this.#nextDifferent(replaced), this.#holders[0] ?? ""))
+      );
     } catch (error) {
       // The caller needs no right to older values than the one that it restores.
       this.#source.problem(error);
-      return undefined;
+      return false;
     }
   }
 

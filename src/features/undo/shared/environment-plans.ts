@@ -3,7 +3,6 @@
 import { byName } from "../../../base/objects.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { definedFolder, parseDefinition } from "../../../contract/environment-definition.ts";
-import { autoMark, markIn, plainTag } from "../../../contract/sensitive.ts";
 import type {
   EnvironmentChange,
   GetPastEnvironmentResponse,
@@ -17,7 +16,7 @@ import {
   type RestoreItem,
   type RestoreTarget,
 } from "./restore-plan.ts";
-import type { History, UndoSource } from "./values.ts";
+import type { UndoSource } from "./values.ts";
 
 /** The secrets below the environment's folder, with the deleted ones and the definitions. */
 export interface FolderSource extends UndoSource {
@@ -30,15 +29,9 @@ export interface FolderSource extends UndoSource {
   ) => Promise<readonly Result[]>;
 }
 
-export interface UndoPlan {
-  readonly items: readonly RestoreItem[];
-  /** The plan would also undo a later change of these secrets. */
-  readonly changedAgain: readonly string[];
-}
-
-/** An undo brings back values and definitions, but no tags or other settings of a secret. */
+/** An undo brings back values and definitions, but no rotated password, and no tag but the mark. */
 const undoable =
-  /^(?:added|changed|rewritten|rotated|removed|restored|overridden|inherited|followed|.*defined|(?:include|uses|allow)_.*)$/;
+  /^(?:added|changed|rewritten|removed|restored|overridden|inherited|followed|marked|mark_changed|.*defined|(?:include|uses|allow)_.*)$/;
 
 /**
  * Returns the secrets whose change can be undone, by their folders. The definition that a first
@@ -60,35 +53,28 @@ export function planUndo(
   source: FolderSource,
   { date = 0 }: EnvironmentChange,
   { names, region }: { readonly names: ReadonlySet<string>; readonly region: string | undefined },
-): Promise<UndoPlan> {
-  return planSecrets(source, names, { at: date - 1, region, deleteNew: true });
+): Promise<readonly RestoreItem[]> {
+  return planSecrets(source, names, { at: date - 1, undoneAt: date, region, deleteNew: true });
 }
 
-export async function planEnvironmentRestore(
+export function planEnvironmentRestore(
   source: FolderSource,
   { ownSecrets }: GetPastEnvironmentResponse,
   target: RestoreTarget,
 ): Promise<readonly RestoreItem[]> {
-  return (await planSecrets(source, new Set(ownSecrets), target)).items;
+  return planSecrets(source, new Set(ownSecrets), target);
 }
 
 async function planSecrets(
   source: FolderSource,
   names: ReadonlySet<string>,
   target: RestoreTarget,
-): Promise<UndoPlan> {
-  const changedAgain: string[] = [];
+): Promise<readonly RestoreItem[]> {
   const secrets = source.secrets.filter(({ name }) => names.has(name));
   const planned = await source.forEach(secrets, async (secret) => {
-    let past: History | undefined;
-    const history: UndoSource["history"] = async (id, at) => (past = await source.history(id, at));
-    const items = await planRestore({ ...source, history }, secret, target);
-    const isChanged = items.some(({ change }) => change !== undefined);
-    if (isChanged && past?.entries.some((each) => isLaterChange(each, target.at + 1))) {
-      changedAgain.push(secret.name);
-    }
+    const items = await planRestore(source, secret, target);
     return items.flatMap((item): readonly RestoreItem[] => {
-      if (!item.isSkipped) return dropLaterMark(item, secret, { past, at: target.at });
+      if (!item.isSkipped) return [item];
       // A prefix may hold secrets that are not ours to restore, but an environment must be whole.
       return (secret.lastChangedDate ?? Infinity) > target.at
         ? [{ ...item, action: "cannot" }]
@@ -99,8 +85,7 @@ async function planSecrets(
   const items = [...planned.flat(), ...planPurged(purged, target.at)].sort(byName);
   const refusals = await Promise.all(items.map((item) => refuseDeclaration(source, item)));
   // The values alone would not resolve without their declaration, so none is brought back.
-  if (refusals.flat().length > 0) return { items: refusals.flat(), changedAgain: [] };
-  return { items, changedAgain: changedAgain.sort() };
+  return refusals.flat().length > 0 ? refusals.flat() : items;
 }
 
 /**
@@ -124,32 +109,6 @@ async function refuseDeclaration(
   const remedy = quotedCommand("env update", folder, { use });
   const detail = `it would let values refer to ${use.join(", ")} again; first run ${remedy}`;
   return [{ name, action: "cannot", detail }];
-}
-
-function isLaterChange({ date = 0, changes, labels }: History["entries"][number], at: number) {
-  const movesValue = labels.some(({ label }) => label === "AWSCURRENT");
-  return date > at && (movesValue || changes.some((each) => /^created$|deleted$/.test(each)));
-}
-
-/**
- * A mark outlives a value. If TOKEN held a password until it became the setting `none`, the
- * password must not come back as a setting, which every client would show.
- */
-function dropLaterMark(
-  item: RestoreItem,
-  { tags }: ListedSecret,
-  { past, at }: { readonly past: History | undefined; readonly at: number },
-): readonly RestoreItem[] {
-  const { change } = item;
-  const mark = markIn(tags);
-  if (change?.action !== "update" || mark === undefined || mark === autoMark) return [item];
-  const isRemarked = past?.entries.some(
-    ({ date = 0, tagKeys }) => date > at && tagKeys.includes(plainTag),
-  );
-  const movesValue = [...(change.versions ?? []), ...(change.labels ?? [])].length > 0;
-  if (isRemarked !== true || !movesValue) return [item];
-  const detail = `${item.detail}; no longer a setting`;
-  return [{ ...item, detail, change: { ...change, removeTagKeys: [plainTag] } }];
 }
 
 /** Says why the environment would still differ after its restore. */

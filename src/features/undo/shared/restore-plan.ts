@@ -6,20 +6,26 @@ import type {
   SecretListEntry,
 } from "../../../generated/public-contract.ts";
 import { isLeased, leasedReason } from "../../../contract/skip-leased.ts";
-import { EarlierValues } from "./earlier-values.ts";
-import type { History, UndoSource } from "./values.ts";
+import { hazard, type Hazard } from "../../../contract/hazards.ts";
+import { markIn, plainTag, toMarkChange } from "../../../contract/sensitive.ts";
+import type { History, MarkedValue, UndoSource } from "./values.ts";
 import { isSameValue } from "../../../contract/secret-value.ts";
 import { labelsOf } from "../../../contract/version-labels.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 type Change = NonNullable<ChangeSecretsRequest["changes"]>[number];
 
+type Written = Pick<Change, "tags" | "removeTagKeys"> & {
+  versions: NonNullable<Change["versions"]>;
+};
+
 export interface RestoreTarget {
   readonly at: number;
   /** The region that makes the changes. */
   readonly region: string | undefined;
-  readonly skipRotated?: boolean;
   readonly deleteNew?: boolean;
+  /** The caller undoes only the change of this time, so undoing a later one is a hazard. */
+  readonly undoneAt?: number | undefined;
 }
 
 /** One line of a plan. Only `change` may hold a value. */
@@ -29,7 +35,7 @@ export interface RestoreItem {
   readonly action: "delete" | "restore" | "keep" | "cannot";
   readonly detail: string;
   readonly change?: Change;
-  readonly warning?: string | undefined;
+  readonly hazard?: Hazard | undefined;
   /** It is kept because it cannot be restored here, and not because the caller wants that. */
   readonly isSkipped?: true;
   /** It is kept because it did not exist at that time. */
@@ -37,7 +43,6 @@ export interface RestoreItem {
 }
 
 export type ListedSecret = SecretListEntry & { readonly name: string };
-type Rotated = Pick<ListedSecret, "name" | "rotationEnabled" | "lastRotatedDate">;
 
 const current = "AWSCURRENT";
 
@@ -75,21 +80,14 @@ export function unknown(reason: string): string {
   return `its state at that time is unknown, because ${reason}`;
 }
 
-export function joined(...warnings: readonly (string | undefined)[]): string | undefined {
-  return warnings.filter((warning) => warning !== undefined).join(" ") || undefined;
-}
-
 export function estimateNote({ stateAt }: History): string {
   return stateAt?.isEstimate === true ? " (inferred from the dates of the versions)" : "";
 }
 
-export function rotationWarning({
-  name,
-  rotationEnabled,
-  lastRotatedDate,
-}: Rotated): string | undefined {
-  if (rotationEnabled !== true && lastRotatedDate === undefined) return undefined;
-  return `${name} is rotated. Its database or service is not changed, and may no longer accept the old password.`;
+export function isRotated(
+  secret: Pick<ListedSecret, "rotationEnabled" | "lastRotatedDate">,
+): boolean {
+  return secret.rotationEnabled === true || secret.lastRotatedDate !== undefined;
 }
 
 async function planSecret(
@@ -100,14 +98,27 @@ async function planSecret(
   const { name, arn } = secret;
   const past = await source.history(arn ?? name, options.at);
   const { existed, unknownReason } = past.stateAt ?? {};
+  if (existed === true && (secret.lastRotatedDate ?? 0) > options.at) return planRotated(secret);
   if (unknownReason !== undefined) {
     const detail = `${unknown(unknownReason)}; use ${quotedCommand("secret rollback", "SECRET", { to: "VERSION" })}`;
     return [{ name, action: "cannot", detail }];
   }
-  if (existed !== true) return planNewer(secret, options);
+  if (existed !== true) return planNewer(secret, options, past);
   const missing = missingValue(secret, past);
   if (missing !== undefined) return [missing];
-  return [...(await planReturn(source, secret, past, options)), ...leftOut(name, past, options.at)];
+  return [
+    ...(await planReturn(source, secret, past, options)),
+    ...leftOut(secret, past, options.at),
+  ];
+}
+
+/** The database accepts only the present password, so at most a deletion is undone. */
+function planRotated({ name, deletedDate, lastChangedDate }: ListedSecret): readonly RestoreItem[] {
+  const detail = "it is rotated, and keeps its password";
+  if (deletedDate === undefined) return [{ name, action: "keep", detail }];
+  const undeletion = { restore: true, expectedLastChangedDate: lastChangedDate };
+  const change = { name, action: "update", ...undeletion };
+  return [{ name, action: "restore", detail: `cancel the deletion; ${detail}`, change }];
 }
 
 function missingValue(
@@ -123,37 +134,67 @@ function missingValue(
 }
 
 function planNewer(
-  { name, deletedDate, lastChangedDate }: ListedSecret,
-  { deleteNew }: RestoreTarget,
+  secret: ListedSecret,
+  options: RestoreTarget,
+  past: History,
 ): readonly RestoreItem[] {
+  const { name, deletedDate, lastChangedDate } = secret;
   const detail = "it did not exist at that time";
   if (deletedDate !== undefined) return [];
-  if (deleteNew !== true) return [{ name, action: "keep", detail, isNewer: true }];
+  if (isRotated(secret)) return planRotated(secret);
+  if (options.deleteNew !== true) return [{ name, action: "keep", detail, isNewer: true }];
   const change = { name, action: "delete", expectedLastChangedDate: lastChangedDate };
-  return [{ name, action: "delete", detail: `${detail}; recoverable for 30 days`, change }];
+  return [
+    {
+      name,
+      action: "delete",
+      detail: `${detail}; recoverable for 30 days`,
+      change,
+      hazard: findLaterChange(name, past, options),
+    },
+  ];
+}
+
+function findLaterChange(
+  name: string,
+  { entries }: History,
+  { undoneAt = Infinity }: RestoreTarget,
+): Hazard | undefined {
+  const isChangedAgain = entries.some(({ date = 0, changes, labels }) => {
+    const movesValue = labels.some(({ label }) => label === current);
+    return (
+      date > undoneAt && (movesValue || changes.some((each) => /^created$|deleted$/.test(each)))
+    );
+  });
+  return isChangedAgain ? hazard("later_change_undone", { name }) : undefined;
 }
 
 async function planReturn(
   source: UndoSource,
   secret: ListedSecret,
   past: History,
-  { skipRotated }: RestoreTarget,
+  options: RestoreTarget,
 ): Promise<readonly RestoreItem[]> {
   const { name } = secret;
   const isDeleted = secret.deletedDate !== undefined;
-  const { versions, labels, repeated } = await valueAndLabels(source, secret, past);
-  const changesValue = versions.length > 0 || labels.some(({ label }) => label === current);
+  const { labels, ...value } = await valueAndLabels(source, secret, past);
+  const unmarking = value.versions.length === 0 && toUnmarking(secret, past, options.at);
+  const written = { ...value, ...unmarking };
+  const changesValue = written.versions.length > 0 || labels.some(({ label }) => label === current);
   const implied = changesValue ? [current, "AWSPREVIOUS"] : [];
   const moved = labels.map(({ label }) => label).filter((label) => !implied.includes(label));
   const parts = Object.entries({
     "cancel the deletion": isDeleted,
     [`value${estimateNote(past)}`]: changesValue,
+    "as secret as it was": Boolean(unmarking),
     [`labels ${moved.join(", ")}`]: moved.length > 0,
   }).flatMap(([part, isNeeded]) => (isNeeded ? [part] : []));
   if (parts.length === 0) return [];
-  const rotated = changesValue ? rotationWarning(secret) : undefined;
-  if (rotated !== undefined && skipRotated === true) {
-    return [{ name, action: "keep", detail: "it is rotated" }];
+  // Someone has replaced the password by hand, and only they know which one the database accepts.
+  if (changesValue && secret.rotationEnabled === true) {
+    const rollback = quotedCommand("secret rollback", name, { to: past.stateAt?.labels[current] });
+    const detail = `it is rotated; if its earlier password works, run ${rollback}`;
+    return [{ name, action: "cannot", detail }];
   }
   const change: Change = {
     name,
@@ -161,18 +202,23 @@ async function planReturn(
     expectedVersionId: labelsOf(secret.secretVersionsToStages).get(current) ?? "",
     expectedLastChangedDate: secret.lastChangedDate,
     restore: isDeleted,
-    versions,
+    ...written,
     labels,
   };
-  return [
-    {
-      name,
-      action: "restore",
-      detail: parts.join("; "),
-      change,
-      warning: joined(repeated, rotated),
-    },
-  ];
+  const later = findLaterChange(name, past, options);
+  return [{ name, action: "restore", detail: parts.join("; "), change, hazard: later }];
+}
+
+/**
+ * Takes back a mark that was set since. One that was removed stays so: it may have been a mistake.
+ */
+function toUnmarking({ tags }: ListedSecret, { entries, stateAt }: History, at: number) {
+  const [present, then] = [markIn(tags), stateAt?.plain];
+  const isChanged = entries.some(
+    ({ date = 0, tagKeys }) => date > at && tagKeys.includes(plainTag),
+  );
+  const isWider = present !== undefined && present !== then && then !== "true";
+  return isChanged && isWider && toMarkChange(present, then);
 }
 
 /** A deleted secret cannot be read, so its labels return to the old versions instead. */
@@ -183,20 +229,25 @@ async function valueAndLabels(source: UndoSource, secret: ListedSecret, past: Hi
   if (oldId === nowId || secret.deletedDate !== undefined) {
     return { versions: [], labels: labelMoves(past, now, then) };
   }
-  const values = new EarlierValues(source, past, now);
-  const [value, present] = await Promise.all([values.read(oldId), values.read(nowId)]);
+  const read = (versionId: string) => source.value(secret.arn ?? secret.name, versionId);
+  const [value, present] = await Promise.all([read(oldId), read(nowId)]);
   // The present version stands for the old one if it has its value, as after an earlier restore.
   const versionId = isSameValue(value, present) ? nowId : crypto.randomUUID();
   const wanted = new Map([...then].map(([label, id]) => [label, id === oldId ? versionId : id]));
   const kept = { ...past, versionIds: [...past.versionIds, versionId] };
   if (versionId === nowId) return { versions: [], labels: labelMoves(kept, now, wanted) };
   const written = new Map([...now, [current, versionId], ["AWSPREVIOUS", nowId]]);
-  const repeated = await values.repeatWarning(oldId);
   return {
-    versions: [{ ...value, versionId }],
+    ...toReturn({ ...value, plain: past.stateAt?.plain }, present, versionId),
     labels: labelMoves(kept, written, wanted),
-    repeated,
   };
+}
+
+/** Returns the fields of a change that bring a value back, as secret as it was. */
+export function toReturn(value: MarkedValue, present: MarkedValue, versionId?: string): Written {
+  const { secretString, secretBinary, plain } = value;
+  const versions = [{ secretString, secretBinary, versionId }];
+  return { versions, ...toMarkChange(present.plain, plain) };
 }
 
 /** AWSPENDING belongs to rotation. An estimate knows nothing of labels other than AWSCURRENT. */
@@ -226,7 +277,7 @@ const settings = ["description", "tags", "policy", "key", "type", "rotation"];
 
 /** Plan items for what cannot be restored: labels of pruned versions, and changed settings. */
 function leftOut(
-  name: string,
+  { name, tags }: ListedSecret,
   { stateAt, versionIds, entries }: History,
   at: number,
 ): readonly RestoreItem[] {
@@ -237,7 +288,13 @@ function leftOut(
       action: "cannot",
       detail: `the version that had the label ${label} is no longer stored`,
     }));
-  const later = entries.filter(({ date = 0 }) => date > at).flatMap(({ changes }) => changes);
+  // A mark comes back with its value, and a later one is taken back.
+  const later = entries
+    .filter(({ date = 0 }) => date > at)
+    .flatMap(({ changes, tagKeys, labels }) => {
+      const isOfValue = tagKeys.join() === plainTag && (labels.length > 0 || markIn(tags));
+      return changes.filter((each) => each !== "tags" || !isOfValue);
+    });
   const changed = settings.filter((setting) => later.includes(setting));
   const names = changed.map((each) => (each === "tags" ? "tags (such as an expiry date)" : each));
   const detail = `changed since, and not restored: ${names.join(", ")}`;

@@ -27,6 +27,9 @@ import { kinds, objectionTo, planSteps, prod, type Hazard, type Step } from "./l
 import { startDatabase, type Server } from "./servers.ts";
 import { firstPassword, login, mainProgram, minuteMs, Shop } from "./shop.ts";
 
+/** The set-ups make hazards on purpose, as any AWS client could. */
+const anyway = "--yes --force --override-protection";
+
 /** This many seeds and steps reach every case that the last test asks for. */
 const seedCount = 5;
 const stepsPerSeed = 12;
@@ -55,10 +58,10 @@ async function add(test: Context, shop: Shop, hazard: Hazard): Promise<void> {
   }
   if (kind === "override") {
     await shop.administer(`env create ${folder} --include ${prod} --yes`);
-    await shop.administer(`set -e ${folder} SERVER_PORT=${url.port} --yes`);
+    await shop.administer(`set -e ${folder} SERVER_PORT=${url.port} ${anyway}`);
   } else {
     const value = kind === "pooler" ? referringUrl(url.port) : url.href;
-    await shop.administer(`set -e ${folder} ${variable}=${value} --yes`);
+    await shop.administer(`set -e ${folder} ${variable}=${value} ${anyway}`);
   }
   await shop.assertLogsIn(hazard);
   // Holdfast sends no password as MD5 without TLS, so it cannot take this address as an alias.
@@ -74,7 +77,7 @@ async function setUpWithPooler(test: Context, shop: Shop): Promise<void> {
     { mode: "session", databases: "*", listed: { shop: firstPassword } },
   );
   poolers.push(pooler);
-  await shop.administer(`set -e ${prod} POOL_URL=${referringUrl(pooler.place.port)} --yes`);
+  await shop.administer(`set -e ${prod} POOL_URL=${referringUrl(pooler.place.port)} ${anyway}`);
   await shop.setUp(0, "--same-server POOL_URL");
 }
 
@@ -86,7 +89,7 @@ async function perform(test: Context, shop: Shop, { action, hazards }: Step): Pr
   for (const hazard of hazards) {
     const variable = hazard.kind === "override" ? "SERVER_PORT" : hazard.variable;
     if (action === "add") await add(test, shop, hazard);
-    else await shop.administer(`unset -e ${hazard.folder} ${variable} --yes`);
+    else await shop.administer(`unset -e ${hazard.folder} ${variable} ${anyway}`);
   }
 }
 
@@ -102,8 +105,10 @@ async function judge(shop: Shop, { open }: Step, password: string): Promise<"wai
   const outcome = (await shop.password()) === password ? "waited" : "rotated";
   const expected = open.map(objectionTo).map(({ code, name }) => `${code} ${name}`);
   for (const { exitCode, objections } of checks) {
-    const disagreement = `The scheduler ${outcome}, but the check exits with ${exitCode}.`;
-    assert.equal(exitCode, outcome === "waited" ? 1 : 0, [disagreement, ...objections].join("\n"));
+    const disagreement = `The scheduler ${outcome}, but the check found: ${objections.join()}`;
+    assert.equal(objections.length > 0, outcome === "waited", disagreement);
+    // A check without an objection fails too, if the owner may not read every secret.
+    if (outcome === "waited") assert.equal(exitCode, 1);
     assert.deepEqual(objections, [...new Set(expected)].sort());
   }
   return outcome;
@@ -200,7 +205,7 @@ describe("scheduled rotations after the set-up", () => {
     await shop.setUp(0, strategies["a single user"]);
     await setUpWithPooler(this, shop);
     await poolers.pop()?.[Symbol.asyncDispose]();
-    await shop.administer(`unset -e ${prod} POOL_URL --yes`);
+    await shop.administer(`unset -e ${prod} POOL_URL ${anyway}`);
     await shop.passDueTime(firstPassword, waits);
     assert.deepEqual(await shop.check(), { exitCode: 1, objections: ["unusable_address"] });
 

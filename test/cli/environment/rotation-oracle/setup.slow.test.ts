@@ -236,7 +236,10 @@ describe("rotation setup, judged by real drivers", () => {
       const [from, to] = servers[form.engine];
       const [secretId = ""] = [...app.secrets].find(([, text]) => text.includes(from.port)) ?? [];
       const set = (text: string) =>
-        node.says(0, `set -e ${app.prefix}prod/ ${secretId.split("/").at(-1)}=${text} --yes`);
+        node.says(
+          0,
+          `set -e ${app.prefix}prod/ ${secretId.split("/").at(-1)}=${text} --yes --force`,
+        );
       const goOn = async (login: string, setUp: string): Promise<void> => {
         const { secretString = "" } = await node.client.getSecretValue({ secretId });
         const plan = await set(secretString.replace(from.port, to.port));

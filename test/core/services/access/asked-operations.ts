@@ -44,6 +44,7 @@ const written: Partial<Drafts> = {
   GetEnvironmentHistory: { folders: ["none/"] },
   GetPastEnvironment: { folders: ["none/"] },
   PlanRetirement: { folder: "none/" },
+  FinishRetirement: { folder: "none/" },
   CreateProposal: { folder: "none/", clientRequestToken: token(4) },
   InviteMember: { nodeId: "n1" },
   RevokeJoinToken: { tokenId: "0".repeat(16) },

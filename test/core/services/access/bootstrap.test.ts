@@ -38,7 +38,7 @@ function jobOn(node: ServiceNode, readFile: () => BootstrapData) {
       services: node.parts,
       caller: (options) => nodeCaller(node.parts, nodeId("n1"), options),
       later: timers.later,
-      onFatal: (error) => {
+      onJobError: (error) => {
         throw error;
       },
     },

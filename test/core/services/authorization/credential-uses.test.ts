@@ -36,7 +36,7 @@ function report(): AccessReport<UsageBatch> {
     clock: node.clock,
     below: () => 0,
     later: timers.later,
-    onFatal: (error) => {
+    onJobError: (error) => {
       throw error;
     },
   });

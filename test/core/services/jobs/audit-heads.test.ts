@@ -89,7 +89,7 @@ describe("AuditHeadReport", () => {
       },
       clock: node.clock,
       later: timers.later,
-      onFatal: (error) => {
+      onJobError: (error) => {
         throw error;
       },
     });

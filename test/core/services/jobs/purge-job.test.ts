@@ -38,7 +38,7 @@ function startProcess(): void {
     services: node.parts,
     caller: (options) => nodeCaller(node.parts, nodeId("n1"), options),
     later: timers.later,
-    onFatal: (error) => fatal.push(error),
+    onJobError: (error) => fatal.push(error),
   });
 }
 

@@ -39,7 +39,7 @@ function newLeader(): void {
     services: node.parts,
     caller: (options) => nodeCaller(node.parts, nodeId("n1"), options),
     later: timers.later,
-    onFatal: (error) => fatal.push(error),
+    onJobError: (error) => fatal.push(error),
   });
 }
 

@@ -272,7 +272,7 @@ describe("an owner's view of the audit log", () => {
     await t.region.putPolicy("user/pat", [denyOn("app/api-backup-")]);
     const isOwned = buildOwnerTest({ deps: t.node.parts, caller: { principal } });
     const start = "arn:aws:secretsmanager:us-east-1:000000000000:secret:app/api";
-    assert.deepEqual([isOwned(`${start}-backup`), isOwned(`${start}-AbCdEf`)], [false, true]);
+    assert.deepEqual([isOwned(`${start}-backup`), isOwned(`${start}-AbCdEf`)], [Infinity, 0]);
   });
 
   it("uses at most two of a node's scans", async () => {

@@ -25,6 +25,23 @@ describe("KeyService", () => {
     );
   });
 
+  it("stays sealed after an unexpected error, and tries again", async () => {
+    const timers = new SetTimers();
+    const { group, keys } = service({ timers });
+    const propose = group.propose.bind(group);
+    group.propose = () => Promise.reject(new TypeError("hunter2"));
+
+    await assert.rejects(keys.poll(), TypeError);
+    assert.deepEqual(keys.status(), {
+      kind: "locked",
+      reason: "unsealing failed with an internal error, which its log names",
+    });
+
+    group.propose = propose;
+    await timers.run();
+    assert.deepEqual(keys.status(), { kind: "open" });
+  });
+
   it("proposes once, however often it is polled meanwhile and afterwards", async () => {
     const { group, keys } = service();
     const propose = group.propose.bind(group);

@@ -273,7 +273,7 @@ function operated({ peer, sources = [] }: Choices = {}) {
   const fail = (error: unknown): never => {
     throw error;
   };
-  const keys = new KeyringService({ ...shared, onTrouble: () => undefined, onFatal: fail });
+  const keys = new KeyringService({ ...shared, onTrouble: () => undefined, onJobError: fail });
   const operator = new OperatorService({
     restartProblem: () => keys.tryUnsealing(shared.sources, "daily"),
     ...shared,

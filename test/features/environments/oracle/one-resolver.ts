@@ -127,7 +127,7 @@ class Comparison {
       agent: () => this.#renderInAgent(reference),
       "secret get": () => this.#type("secret", "get", secret, "--resolve", "--value-only"),
       "--from": async () => (await this.#build({ from: [secret] }))?.[name],
-      "--from-prefix": async () => (await this.#build({ fromPrefix: [secret] }))?.[name],
+      "--from-prefix": async () => (await this.#build({ fromPrefix: [`${secret}*`] }))?.[name],
       "--env": async () => (await this.#build({ env: [{ key: "V", value: secret }] }))?.["V"],
     };
     for (const [way, read] of random.some(Object.entries(ways), 0.5)) {

@@ -135,7 +135,8 @@ class Comparison {
     const [must, may] = [[] as string[], effect.newSources?.length ? all : []];
     // The caller may take a secret for an origin that an unreadable object overrides.
     if (effect.uncheckedValues) return { must: [], may: effect.variables?.length ? all : may };
-    for (const { name = "", cut = [], staysWith = [] } of effect.variables ?? []) {
+    for (const { name = "", cut = [], staysWith = [], loses } of effect.variables ?? []) {
+      if (loses !== undefined) may.push(...followed(this.#before, name));
       for (const [state, references] of [
         [this.#before, cut],
         [this.#after, staysWith],

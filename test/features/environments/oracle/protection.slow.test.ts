@@ -17,7 +17,8 @@ function moveOn(outlook: Outlook): Outlook {
 /** Other writes are on their way, so only a read from one state of the store can be judged. */
 async function requireStillServed(stage: Stage, attack: Attack, { now }: Outlook): Promise<void> {
   for (const [at, secretId] of attack.app.environments.entries()) {
-    for (const [reader, { GetSecretValue: expected }] of now[at]?.served ?? []) {
+    for (const [reader, { GetSecretValue: expected }] of attack.withoutAdditions(now)[at]?.served ??
+      []) {
       if (expected === undefined) continue;
       const client = stage.client(attack.app.readers.get(reader));
       const read = await client.getSecretValue({ secretId }).catch(unlessRefused);

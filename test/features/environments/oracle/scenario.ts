@@ -129,7 +129,8 @@ export class Scenario {
     const broken = brokenIn(after).filter((each) => !brokenIn(before).includes(each));
     if (exitCode === 0) assert.deepEqual(broken, [], `broke ${broken.join()} without --force`);
     // A folder without a definition is also checked by itself, by rules that the model lacks.
-    if (exitCode !== 0 && definedFolders(after).includes(folder)) {
+    const isLoss = /would become empty|would no longer be a/.test(stderr);
+    if (exitCode !== 0 && !isLoss && definedFolders(after).includes(folder)) {
       assert.ok(brokenIn(after).length > 0, `needed --force and broke nothing: ${stderr}`);
     }
     for (const each of broken) assert.ok(stderr.includes(each), `${each} is not in: ${stderr}`);
@@ -147,6 +148,7 @@ export class Scenario {
       at,
       "--delete-new",
       "--yes",
+      "--force",
     );
     assert.deepEqual(await this.#settle(), store);
   }

@@ -14,7 +14,6 @@ import { parseDefinition } from "../../../../src/contract/environment-definition
 import { evaluate, Evaluator } from "../../../../src/features/environments/shared/evaluator.ts";
 import type { LoadedFolder } from "../../../../src/features/environments/shared/load.ts";
 import { withDefinition } from "../../../../src/features/environments/shared/outside.ts";
-import { preparePromotion } from "../../../../src/features/environments/shared/promotion.ts";
 import { prepareRename } from "../../../../src/features/environments/shared/carried-settings.ts";
 import { resultsOf } from "../../../../src/features/environments/shared/results.ts";
 import { variablesOf } from "../../../../src/features/environments/shared/variables.ts";
@@ -24,6 +23,7 @@ function folder(values: Record<string, string>, state: object = {}, prefix = "de
   const secrets = Object.entries(values).map(([name, value]) => ({
     name: prefix + name,
     versionId: "v1",
+    mark: undefined,
     value,
     ...state,
   }));
@@ -74,16 +74,6 @@ describe("a plan for an environment", () => {
     assert.deepEqual(deleted(folder({ A: "1" }, { isLeased: true })), ["d1"]);
     assert.equal(deleted({ ...filled(1), isPartial: true }), "access_denied");
     assert.equal(deleted(filled(500)), "command_failed");
-  });
-
-  it("neither promotes a manual mark as a setting, nor prints that value", () => {
-    const [like = assert.fail()] = variablesIn(folder({ PASSWORD: "hunter2" }, { mark: "true" }));
-    const notes = ["the copy is not marked as a non-secret setting, although the original is"];
-    assert.deepEqual(preparePromotion(like, [{ prefix: "dev/", secrets: [] }]), {
-      like,
-      value: "hunter2",
-      notes,
-    });
   });
 
   it("renames variables only if their key, tags and policy can follow", async () => {

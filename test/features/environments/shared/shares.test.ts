@@ -1,14 +1,8 @@
-// How the command line and the console offer, make and end the shares of an environment.
+// How the command line and the console offer and make the shares of an environment.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { HoldfastClient } from "../../../../src/client/client.ts";
-import { emptyDefinition } from "../../../../src/features/environments/shared/read-definitions.ts";
-import {
-  findObsoleteShares,
-  planShares,
-  describeExistingShares,
-  withShares,
-} from "../../../../src/features/environments/shared/shares.ts";
+import { planShares, withShares } from "../../../../src/features/environments/shared/shares.ts";
 import { addUser } from "../../../core/services/access/known-user.ts";
 import { allow, deny } from "../../replication/protected-fleet.ts";
 import { FleetInProcess } from "../../replication/fleet-in-process.ts";
@@ -100,56 +94,9 @@ describe("the shares of an environment", () => {
       assert.deepEqual(await levels(), ["read"]);
     });
   });
-
-  describe("after its definition changes", () => {
-    const before = { ...emptyDefinition, include: ["shared/"] };
-
-    it("are obsolete only if the change removed their source", async () => {
-      for (const prefix of ["shared/", "kept/", "unrelated/"]) {
-        await client.putGrant({ ...grant, prefix });
-      }
-      const both = { ...emptyDefinition, include: ["shared/", "kept/"] };
-      const after = { ...emptyDefinition, include: ["kept/"] };
-      const obsolete = await findObsoleteShares(client, folder, both, after);
-      assert.deepEqual(obsolete, [{ ...share, mayEnd: true }]);
-    });
-
-    it("are not obsolete while another preview needs the source", async () => {
-      await client.putGrant({ ...grant, holder: "readers/app/previews/" });
-      const obsolete = () => findObsoleteShares(client, "app/previews/1/", before, undefined);
-      assert.equal((await obsolete()).length, 1);
-      await define("app/previews/2/", { include: ["shared/"] });
-      assert.deepEqual(await obsolete(), []);
-    });
-
-    it("are not obsolete while an included environment uses the source", async () => {
-      await client.createSecret({ name: "shared/KEY", secretString: "1" });
-      await define("base/", { uses: ["shared/KEY"] });
-      await client.putGrant(grant);
-      const after = { ...emptyDefinition, include: ["base/"] };
-      assert.deepEqual(await findObsoleteShares(client, folder, before, after), []);
-    });
-  });
-
-  describe("that exist before it is created", () => {
-    beforeEach(() => client.putGrant(grant));
-
-    it("are reported if they give its readers another folder", async () => {
-      assert.match(
-        String(await describeExistingShares(client, folder)),
-        /can also read shared\/ through/,
-      );
-    });
-
-    it("are reported if they open it to the readers of another folder", async () => {
-      const messages = await describeExistingShares(client, "shared/eu/");
-      assert.match(String(messages), /readers of app\/prod\/ can also read shared\/eu\//);
-    });
-  });
 });
 
 describe("a caller who may not manage a source", () => {
-  const before = { ...emptyDefinition, include: ["shared/"] };
   let client: HoldfastClient;
 
   beforeEach(async () => {
@@ -172,14 +119,5 @@ describe("a caller who may not manage a source", () => {
     });
     const { rejected } = await planShares(watched, [share]);
     assert.match(String(rejected[0]?.message), /A manager of shared\/ can share it/);
-  });
-
-  it("learns of an obsolete share, but is not offered to end it", async () => {
-    const obsolete = await findObsoleteShares(client, folder, before, undefined);
-    assert.deepEqual(obsolete, [{ ...share, mayEnd: false }]);
-  });
-
-  it("does not learn of an obsolete share of all previews", async () => {
-    assert.deepEqual(await findObsoleteShares(client, "app/previews/1/", before, undefined), []);
   });
 });

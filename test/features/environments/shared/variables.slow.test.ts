@@ -9,7 +9,6 @@ import {
   type Wanted,
 } from "../../../../src/features/environments/shared/changes.ts";
 import { importedDotenv } from "../../../../src/features/environments/shared/imported.ts";
-import { looksLikeSetting } from "../../../../src/contract/obvious-settings.ts";
 import {
   folderNamed,
   formatOrigin,
@@ -20,7 +19,7 @@ import { literal } from "../../../../src/contract/references.ts";
 
 function folder(prefix: string, values: Record<string, string>, more: object = {}): Folder {
   const secrets = Object.entries(values).map(([name, value]) => {
-    return { name: prefix + name, versionId: "1", value, ...more };
+    return { name: prefix + name, versionId: "1", value, mark: undefined, ...more };
   });
   return { prefix, secrets };
 }
@@ -43,7 +42,7 @@ function applied(folders: Folder[], { changes }: ReturnType<typeof plan>): Folde
     const value = versions[0]?.secretString ?? after.get(name)?.value;
     assert.notEqual(value, "");
     if (action === "delete") after.delete(name);
-    else after.set(name, { name, versionId: "2", value });
+    else after.set(name, { name, versionId: "2", value, mark: undefined });
   }
   return { prefix, secrets: [...after.values()] };
 }
@@ -165,17 +164,11 @@ describe("the batch for changed variables", () => {
     assert.deepEqual(changes[0]?.versions, [{ secretString }]);
   });
 
-  it("rejects what would stop every program of the environment", () => {
+  it("rejects a value that no variable can have", () => {
     const folders = [folder("p/", { A: "1", B: "{{holdfast:./A}}", db: '{"password":"p"}' })];
     const reasonFor = (wanted: Record<string, string | undefined>) =>
       plan(folders, wanted).steps.find(({ action }) => action === "cannot")?.notes[0] ?? "";
 
-    assert.match(reasonFor({ A: undefined }), /refers to p\/A, which would not exist/);
-    assert.equal(reasonFor({ A: undefined, B: undefined }), "");
-    assert.match(reasonFor({ C: "{{holdfast:./db#user}}" }), /p\/db#user, which would not/);
-    assert.match(reasonFor({ A: "{{holdfast:./B}}" }), /cycle/);
-    assert.match(reasonFor({ DB_PASSWORD: "{{holdfast:./db#password}}" }), /cycle/);
-    assert.match(reasonFor({ C: "{{holdfast:" }), /malformed reference/);
     assert.match(reasonFor({ C: "a\0b" }), /NUL/);
     assert.match(reasonFor({ C: "x".repeat(65_537) }), /limit is 65536/);
     assert.match(reasonFor({ db: "x" }), /p\/db holds something else/);
@@ -202,27 +195,6 @@ describe("the batch for changed variables", () => {
     const { changes } = plan([marked], { PORT: "Zk3-x9Yq" });
 
     assert.deepEqual(changes[0]?.tags, [{ key: "holdfast:plain", value: "MODE" }]);
-  });
-});
-
-describe("obvious settings", () => {
-  const settings =
-    "PORT=3000 DEBUG=false LOG_LEVEL=info TTL=15m APP_URL=https://shop.example.com/api/v2 " +
-    "REDIS_URL=redis://localhost:6379/0 AWS_REGION=eu-west-1 MAIL_FROM=hello@example.com " +
-    'FLAGS={"beta":true,"seats":5} ALLOWED_HOSTS=localhost,127.0.0.1 URL=http://{{holdfast:./HOST}}';
-  const secrets =
-    "APP_SECRET=false PORT= DB_PASS=1234 ADMIN_PIN=1234 ADMIN=opensesame DB_URL=pg://a:b@localhost " +
-    "SLACK_URL=https://hooks.example.com/services/T0A1B2C3/x9YqZk3Lm SLACK_WEBHOOK=https://a.example " +
-    "PW_MAIL_NAME=Spring25 PIN_OF_DOOR=7719 cardPin=7719 DB=app/Spring25@localhost " +
-    "FLOW=https://q7x2m9k4z1.localhost " +
-    "API=https://a.example/?key=1 APP_NAME=x9YqZk3LmQ PING=https://a.example/0f8fad5b-d9cb-469f-a165";
-
-  it("are ports, flags, levels and addresses without credentials", () => {
-    const isSetting = (line: string) =>
-      looksLikeSetting(...(line.split(/=(.*)/, 2) as [string, string]));
-
-    assert.deepEqual(settings.split(" ").filter(isSetting), settings.split(" "));
-    assert.deepEqual(secrets.split(" ").filter(isSetting), []);
   });
 });
 

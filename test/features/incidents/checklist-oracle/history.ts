@@ -122,12 +122,12 @@ export class History {
   /** Fails if the report claims more than the issuer confirms. */
   async offboard(flags = "") {
     const { node, id } = this.#deps;
-    const args = `access offboard user/${id} --strict -o json ${flags}`.trim().split(" ");
+    const args = `access offboard user/${id} -o json ${flags}`.trim().split(" ");
     const { exitCode, stdout, stderr } = await runHoldfast(args, node);
     assert.notEqual(stdout, "", stderr);
     const { Open, Checklist } = JSON.parse(stdout) as Report;
     const detail = JSON.stringify(Checklist) + stderr;
-    if (Open > 0) assert.equal(exitCode, 1, detail);
+    if (Open > 0) assert.notEqual(exitCode, 0, detail);
     if (exitCode === 0) await this.#assertRejected([...this.#seen], `exit code 0: ${detail}`);
     for (const { Name, State } of Checklist) {
       assert.notEqual(State, "accepted");

@@ -92,7 +92,7 @@ export async function orCode<Result>(call: Promise<Result>): Promise<Result | st
 }
 
 /** What the command line's functions take to find their global options. */
-export const commandLine = new Command();
+export const commandLine = new Command().option("--force").setOptionValue("force", true);
 
 export interface PlanLine {
   readonly Name: string;

@@ -1,4 +1,4 @@
-// The receiver of a run's webhooks. Both regions have the same webhook, and their senders run only
+// The receiver of a run's webhooks. All regions share one webhook, and their senders run only
 // when the run says so.
 import assert from "node:assert/strict";
 import { secretsUnder } from "../../../../src/cli/changes/read-secrets.ts";
@@ -12,7 +12,7 @@ import type { Facts } from "./observe.ts";
 import { labelsOf } from "../../../../src/contract/version-labels.ts";
 import { rotatedName } from "./rotation-steps.ts";
 import { leasedName } from "./lease-steps.ts";
-import { webhookTables } from "../../../../src/features/webhooks/tables.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 import { RegionInProcess } from "../region-in-process.ts";
 
 export const webhookName = "hook";
@@ -29,7 +29,7 @@ export async function deliverEvents(region: RegionInProcess): Promise<void> {
   const { call, wire } = await region.pushParts();
   const ignore = (): void => undefined;
   for (const webhook of allWebhooks(view)) {
-    const progress = readRecord(view, webhookTables.webhookProgress, webhook.name);
+    const progress = readRecord(view, recordTables.webhookProgress, webhook.name);
     assert.ok(progress !== undefined);
     const { page } = await pageAfter(view, progress.cursor);
     const last = page.events.at(-1);
@@ -52,7 +52,7 @@ export async function deliverEvents(region: RegionInProcess): Promise<void> {
     const sender = new Sender(deps, webhook, progress);
     await sender.run();
     await changeRecords(call, (records) => {
-      records.put(webhookTables.webhookProgress, webhook.name, sender.progress);
+      records.put(recordTables.webhookProgress, webhook.name, sender.progress);
     });
   }
 }

@@ -108,9 +108,7 @@ export class Operator {
       await this.#america.protectRegion({ to: region, prefix: "app/" });
       await this.#client(region).setStandIn({ region: from, enabled: true });
     }
-    for (const { name } of this.#fleet.regions) {
-      await this.#client(name).createWebhook(this.#webhook);
-    }
+    await this.#america.createWebhook(this.#webhook);
     await this.replicate();
   }
 
@@ -244,7 +242,6 @@ export class Operator {
 
   async #rebuild(): Promise<void> {
     await this.#fleet.rebuild(this.#fleet.region(from));
-    await this.#america.createWebhook(this.#webhook);
   }
 
   async #restore(twist: Disaster["twist"]): Promise<void> {

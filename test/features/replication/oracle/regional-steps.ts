@@ -78,6 +78,9 @@ export const regionalSteps = {
   orphans: [step("Discard every orphan", discardOrphans, "healthy")],
   // Every run also delivers the events of its steps.
   webhooks: [step("TestWebhook", ({ client }) => client.testWebhook({ name: webhookName }))],
+  webhookStates: [
+    step("DescribeWebhook", ({ client }) => client.describeWebhook({ name: webhookName })),
+  ],
   // Readiness compares the regions' host names.
   settings: [
     ({ chance }) => {

@@ -81,7 +81,7 @@ async function recordStolenValues(region: RegionInProcess): Promise<void> {
       timers.push(run);
       return () => undefined;
     },
-    onFatal: assert.ifError,
+    onJobError: assert.ifError,
   });
   timers[0]?.();
   await until("the round has ended", () => job.status.lastSuccessAt !== undefined);

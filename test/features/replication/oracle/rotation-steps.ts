@@ -52,7 +52,7 @@ export class RotatedAccount {
       },
       onEvent: () => undefined,
       onInternalError: (error) => errors.push(error),
-      onFatal: (error) => errors.push(error),
+      onJobError: (error) => errors.push(error),
     };
     const scheduler = new RotationScheduler(host);
     scheduler.poll();

@@ -33,7 +33,8 @@ export async function prune(
   const { versionId } = await client.createSecret({ name: secretId, secretString: "first" });
   for (let at = 0; at < defaultSecretLimits.versions - 1; at += 1) await put(at);
   await operator.replicate();
-  clock.advance(dayMs + 1_000);
+  // A step may have left the stored time, which dates the versions, ahead of the clock.
+  clock.advance(dayMs + 3_600_000);
   for (const at of [-1, -2]) await put(at);
   await operator.replicate();
   const first = client.getSecretValue({ secretId, versionId });

@@ -67,6 +67,7 @@ const addedSeparately: readonly StateKind[] = [
   "proposals",
   "syncs",
   "syncStates",
+  "webhookStates",
 ];
 
 export function scriptOf(seed: number): readonly Entry[] {

@@ -71,6 +71,7 @@ export function withTwists(base: readonly Entry[], chance: Chance): readonly Ent
   add(proposeAndWithdraw(), "proposals");
   add(createSync(), "syncs");
   add(runSync(), "syncStates");
+  add(stepMakers.webhookStates[0]({ chance, number: 0, earlier: 0 }), "webhookStates");
   return entries;
 }
 

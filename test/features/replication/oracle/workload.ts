@@ -206,7 +206,7 @@ const history: StepMakers = [
     run: ({ client }) => carryOutUndo(client, { name }),
   })),
   onSecret((name, { earlier: at }) => ({
-    text: `holdfast restore --prefix ${name} --at ${new Date(at).toISOString()}`,
+    text: `holdfast restore --prefix '${name}*' --at ${new Date(at).toISOString()}`,
     run: ({ client }) => carryOutUndo(client, { name, at }),
   })),
 ];

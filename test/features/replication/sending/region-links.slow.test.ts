@@ -26,7 +26,7 @@ describe("the links of a region", () => {
       fetchLatest: america.fetchLatest,
       wire: { ask: (to, call, request) => fleet.ask(here, to.region, { call, request }) },
       later: timers.later,
-      onFatal: (error) => fatal.push(error),
+      onJobError: (error) => fatal.push(error),
     });
   });
 

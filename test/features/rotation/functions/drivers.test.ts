@@ -5,7 +5,10 @@ import { describe, it } from "mocha";
 // What it loads puts helpers among the globals: before the tests, so that none is blamed for them.
 import "tedious";
 import { openMysql } from "../../../../src/features/rotation/engines/mysql-client.ts";
-import { secureContextOf } from "../../../../src/features/rotation/engines/redis-client.ts";
+import {
+  openRedis,
+  secureContextOf,
+} from "../../../../src/features/rotation/engines/redis-client.ts";
 import { openSqlServer } from "../../../../src/features/rotation/engines/sql-server-client.ts";
 import { tdsServer } from "../../../support/tds-server.ts";
 import { login, mysqlGreeting, mysqlOk, mysqlPacket, target } from "./scripted-target.ts";
@@ -52,6 +55,24 @@ describe("the MySQL client", () => {
 });
 
 describe("the Redis client", () => {
+  async function readHandshake(host: string): Promise<string> {
+    await using server = await target((socket) => socket.once("data", () => socket.destroy()));
+    await assert.rejects(openRedis({ ...login, host, port: server.port, tls: "verified" }, signal));
+    return server.heard();
+  }
+
+  it("names the host in its TLS handshake", async () => {
+    // The resolver reads this as 127.0.0.1, and TLS counts it as a name.
+    assert.ok((await readHandshake("127.0.1")).includes("127.0.1"));
+  });
+
+  it("sends no IP address as the server's name, which TLS forbids", async () => {
+    const handshake = await readHandshake("127.0.0.1");
+
+    assert.ok(handshake.startsWith("\x16"));
+    assert.ok(!handshake.includes("127.0.0.1"));
+  });
+
   it("shares a TLS context only between logins that trust the same CA", () => {
     const [one, other] = rootCertificates;
     const context = secureContextOf({ ...login, authority: one });

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { getPriority } from "node:os";
 import { describe, it } from "mocha";
-import { compiledProgram } from "../../../../src/base/package-folder.ts";
+import { compiledProgram, compiledWorker } from "../../../../src/base/package-folder.ts";
 import { freePort } from "../../../support/private-server.ts";
 import { until } from "../../../support/waiting.ts";
 
@@ -40,8 +40,8 @@ describe("the process of a rotation target", () => {
   }
 
   it("gets a low priority when it spins", async () => {
-    const watchdog = compiledProgram("features/rotation/engines/target-process-watch");
-    const spin = `new worker_threads.Worker(process.argv[1], { workerData: process.ppid }); for (;;);`;
+    const watchdog = compiledWorker("features/rotation/engines/target-process-watch");
+    const spin = `new worker_threads.Worker(process.argv[1], { eval: true, workerData: process.ppid }); for (;;);`;
     const child = spawn(process.execPath, ["-e", spin, watchdog]);
     try {
       await until("its priority is low", () => getPriority(child.pid) >= 10);

@@ -28,6 +28,7 @@ function folderOf(prefix: string, values: Values) {
   const secrets = Object.entries(values).map(([word, value]) => ({
     name: prefix + word,
     versionId: "1",
+    mark: undefined,
     value,
     isRotated: word === "ROTATED",
   }));

@@ -1,5 +1,9 @@
 // One secret of AWS Secrets Manager, for the simulation, which cannot wait for a real server. Other
 // tests use moto and a second Holdfast region.
+//
+// AWS's API reference gives these rules. TagResource has an empty response. PutSecretValue ignores
+// a repeated token with the same value. A secret has at most 100 versions that are younger than a
+// day.
 import type { Request, Response, StandIn } from "./stand-in.ts";
 
 interface Fields {
@@ -22,6 +26,8 @@ function failure(type: string): Response {
 export class AwsStandIn implements StandIn {
   readonly destination = "aws:us-east-1/shop/prod";
   readonly credential = "AKIAOFTHETEST0000000 secret-of-the-test";
+  /** The credential lacks the permission for these operations. */
+  readonly denied = new Set<string>();
   readonly #versions = new Map<string, string>();
   readonly #labels = new Map<string, string>();
   #tags: Fields["Tags"];
@@ -38,6 +44,15 @@ export class AwsStandIn implements StandIn {
     this.#tags ??= [];
   }
 
+  get versionCount(): number {
+    return this.#versions.size;
+  }
+
+  /** Terraform does this for each tag that its file does not list. */
+  removeTags(): void {
+    this.#tags &&= [];
+  }
+
   ledger(): string | undefined {
     return this.#tags?.[0]?.Value;
   }
@@ -48,6 +63,7 @@ export class AwsStandIn implements StandIn {
     }
     const operation = String(headers["x-amz-target"]).replace("secretsmanager.", "");
     const fields = JSON.parse(body) as Fields;
+    if (this.denied.has(operation)) return failure("AccessDeniedException");
     if ((operation === "CreateSecret") === (this.#tags !== undefined)) {
       return failure(this.#tags ? "ResourceExistsException" : "ResourceNotFoundException");
     }
@@ -58,19 +74,31 @@ export class AwsStandIn implements StandIn {
       return { status: 200, json: { ARN, VersionId, SecretString: this.#versions.get(VersionId) } };
     }
     if (operation === "PutSecretValue") return this.#put(fields);
-    if (operation === "UpdateSecretVersionStage") {
-      if (this.#labels.get("AWSCURRENT") !== fields.RemoveFromVersionId) {
-        return failure("InvalidParameterException");
-      }
-      this.#labels.set("AWSCURRENT", String(fields.MoveToVersionId));
-    } else this.#tags = fields.Tags;
+    if (operation === "UpdateSecretVersionStage") return this.#move(fields);
+    if (fields.Tags?.length !== 0) this.#tags = fields.Tags;
+    return operation === "TagResource" ? { status: 200 } : { status: 200, json: { ARN } };
+  }
+
+  #move({ VersionStage = "", RemoveFromVersionId, MoveToVersionId = "" }: Fields): Response {
+    const holder = this.#labels.get(VersionStage);
+    if (holder !== RemoveFromVersionId || !this.#versions.has(MoveToVersionId)) {
+      return failure("InvalidParameterException");
+    }
+    this.#labels.set(VersionStage, MoveToVersionId);
     return { status: 200, json: { ARN } };
   }
 
-  #put({ ClientRequestToken = "", SecretString = "", VersionStages = [] }: Fields): Response {
-    const labels = this.#versions.size === 0 ? [...VersionStages, "AWSCURRENT"] : VersionStages;
-    this.#versions.set(ClientRequestToken, SecretString);
-    for (const label of labels) this.#labels.set(label, ClientRequestToken);
-    return { status: 200, json: { ARN, VersionId: ClientRequestToken, VersionStages: labels } };
+  #put({ ClientRequestToken: id = "", SecretString, VersionStages = [] }: Fields): Response {
+    if (SecretString === undefined) return failure("InvalidRequestException");
+    if (!/^[\w-]{32,64}$/.test(id)) return failure("ValidationException");
+    if (!this.#versions.has(id)) {
+      if (this.#versions.size >= 100) return failure("LimitExceededException");
+      const first = this.#versions.size === 0 ? ["AWSCURRENT"] : [];
+      for (const label of [...VersionStages, ...first]) this.#labels.set(label, id);
+      this.#versions.set(id, SecretString);
+    }
+    if (this.#versions.get(id) !== SecretString) return failure("ResourceExistsException");
+    const labels = [...this.#labels].flatMap(([label, holder]) => (holder === id ? label : []));
+    return { status: 200, json: { ARN, VersionId: id, VersionStages: labels } };
   }
 }

@@ -126,6 +126,7 @@ interface Schema {
 const vercelCalls = [
   ["GET /v9/projects/{idOrName}", 200, "GetProject", "getprojecthas2", "getprojectresponsebody"],
   ["GET /v10/projects/{idOrName}/env", 200, "FilterProjectEnvs", "filterprojectenvsop"],
+  ["GET /v1/env", 200, "ListSharedEnvVariable", "listsharedenvvariableop"],
   ["POST /v10/projects/{idOrName}/env", 201, "CreateProjectEnv", "createprojectenvop"],
   ["PATCH /v9/projects/{idOrName}/env/{id}", 200, "EditProjectEnv", "editprojectenvop"],
   ["DELETE /v9/projects/{idOrName}/env/{id}", 200, "RemoveProjectEnv", "removeprojectenvop"],

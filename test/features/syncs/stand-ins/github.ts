@@ -1,5 +1,8 @@
 // GitHub's API for the Actions secrets and variables of acme's repositories. It enforces GitHub's
 // limits, and opens the sealed boxes with another build of libsodium than the product's.
+//
+// A secondary rate limit can be a 403 with only a message, and an environment's name may contain
+// any character, which is URL-encoded (github/docs, "Troubleshooting the REST API").
 import { createRequire } from "node:module";
 import nacl from "tweetnacl";
 import { Allowance, type Request, type Response, type StandIn } from "./stand-in.ts";
@@ -24,6 +27,9 @@ type Store = Map<string, Item>;
 function failure(status: number, message: string): Response {
   return { status, json: { message } };
 }
+
+export const secondaryLimit = failure(403, "You have exceeded a secondary rate limit.");
+export const lackOfPermission = failure(403, "Resource not accessible by personal access token");
 
 export class GitHubStandIn implements StandIn {
   readonly destination = "github:acme/shop/production";
@@ -71,7 +77,7 @@ export class GitHubStandIn implements StandIn {
       this.#points.take(now, isWrite ? 5 : 1) &&
       (!isWrite || this.#writes.take(now));
     if (!isAllowed) {
-      return { ...failure(429, "A secondary rate limit"), headers: { "retry-after": "60" } };
+      return secondaryLimit;
     }
     const expiry = this.expiry && { "github-authentication-token-expiration": this.expiry };
     return { ...this.#route(request), headers: { ...expiry } };

@@ -1,4 +1,14 @@
-// Vercel's API for the environment variables of the team acme's projects.
+// Vercel's API for the environment variables of the team acme's projects. It follows these rules,
+// which the SDK's schemas do not show:
+//
+// - A name that a framework sends to the browser cannot be sensitive (Vercel's CLI 59.25.4). The
+//   status 400 is an assumption.
+// - A sensitive variable never becomes readable (vercel/vercel#17514). Whether PATCH can make one
+//   sensitive is unknown, so `patchesType` chooses.
+// - A team's policy can store each new variable as sensitive (terraform-provider-vercel#185).
+// - A branch's variable overrides the project's, which overrides a linked shared one (Vercel's
+//   docs).
+// - The codes of errors are those in Vercel's OpenAPI description.
 import { Allowance, type Request, type Response, type StandIn } from "./stand-in.ts";
 
 export interface Row {
@@ -9,6 +19,7 @@ export interface Row {
   readonly target: readonly string[];
   readonly gitBranch?: string;
   readonly comment?: string;
+  readonly configurationId?: string;
   readonly createdAt: number;
   readonly updatedAt: number;
 }
@@ -17,6 +28,8 @@ type NewRow = Omit<Row, "id" | "createdAt" | "updatedAt">;
 
 const route = /^\/(v9|v10)\/projects\/(?:prj_)?([^/]+)(\/env)?(?:\/([^/]+))?$/;
 const ledgerName = "HOLDFAST_SYNC";
+const publicName =
+  /^(?:(?:NEXT_|NUXT_|EXPO_)?PUBLIC|(?:VUE|REACT|NG)_APP|GATSBY|GRIDSOME|STORYBOOK|VITE|REDWOOD_ENV)_/;
 
 function failure(status: number, code: string): Response {
   return { status, json: { error: { code, message: code } } };
@@ -35,6 +48,10 @@ export class VercelStandIn implements StandIn {
   listEnd: object = { hiddenProductionEnvCount: 0 };
   /** The other fields that the SDK requires of a project. */
   project: object = {};
+  storesAllAsSensitive = false;
+  patchesType = true;
+  /** The names of the team's shared variables, which are linked to every project and target. */
+  readonly shared: string[] = [];
   readonly #projects = new Map<string, Row[]>();
   readonly #now: () => number;
   readonly #allowances = new Map(
@@ -63,7 +80,7 @@ export class VercelStandIn implements StandIn {
   }
 
   values(project = "shop", target = "production"): ReadonlyMap<string, string> {
-    const rows = this.rows(project).filter((each) => each.target.includes(target));
+    const rows = this.rows(project).filter((it) => it.target.includes(target) && !it.gitBranch);
     return new Map(rows.filter(({ key }) => key !== ledgerName).map((r) => [r.key, r.value]));
   }
 
@@ -75,16 +92,45 @@ export class VercelStandIn implements StandIn {
     else if (value !== undefined) this.add({ key, value, type: "plain", target: ["production"] });
   }
 
+  row(name: string): Row | undefined {
+    return this.rows().find(({ key }) => key === name);
+  }
+
+  /** Only a region below feature level 20 writes this variable. */
   ledger(): string | undefined {
-    return this.rows().find(({ key }) => key === ledgerName)?.value;
+    return this.row(ledgerName)?.value;
   }
 
   respond({ method, url, headers, body }: Request): Response {
-    if (headers["authorization"] !== `Bearer ${this.credential}`) return failure(403, "forbidden");
+    if (headers["authorization"] !== `Bearer ${this.credential}`) {
+      return {
+        status: 403,
+        json: { error: { code: "forbidden", message: "", invalidToken: true } },
+      };
+    }
     if (this.#allowances.get(method)?.take(this.#now()) !== true) {
       const limit = { reset: Math.ceil(this.#now() / 1_000) + 60 };
       return { status: 429, json: { error: { code: "rate_limited", message: "", limit } } };
     }
+    return url.pathname === "/v1/env" ? this.#listShared() : this.#route({ method, url, body });
+  }
+
+  #listShared(): Response {
+    const linked = this.shared.map((key) => ({
+      id: `env_${key}`,
+      key,
+      target: ["production", "preview", "development"],
+      projectId: ["prj_shop"],
+      created: new Date(0).toISOString(),
+      decrypted: false,
+      securityIssues: [],
+    }));
+    const pagination = { count: linked.length, next: null, prev: null };
+    // oxlint-disable-next-line id-denylist -- Vercel's name
+    return { status: 200, json: { data: linked, pagination } };
+  }
+
+  #route({ method, url, body }: Omit<Request, "headers">): Response {
     const [, version, project, env, id] = route.exec(url.pathname) ?? [];
     const isOfTeam = ["?teamId=team_acme", "?slug=acme"].includes(url.search);
     if (project === undefined || project === "absent" || !isOfTeam) {
@@ -107,9 +153,15 @@ export class VercelStandIn implements StandIn {
       rows.splice(rows.indexOf(row), 1);
       return { status: 200, json: toShown(row) };
     }
-    const edited = { ...row, ...(JSON.parse(body) as NewRow), updatedAt: this.#now() };
-    const isRevealed = row.type === "sensitive" && edited.type !== "sensitive";
-    if (isRevealed || !this.#fits(rows, edited, row)) return failure(400, "bad_request");
+    return this.#edit(rows, row, JSON.parse(body) as NewRow);
+  }
+
+  #edit(rows: Row[], row: Row, fields: NewRow): Response {
+    const wanted = { ...row, ...fields, updatedAt: this.#now() };
+    const isRevealed = row.type === "sensitive" && wanted.type !== "sensitive";
+    const fault = isRevealed ? "BAD_REQUEST" : findFault(rows, wanted, row);
+    if (fault !== undefined) return failure(400, fault);
+    const edited = this.patchesType ? wanted : { ...wanted, type: row.type };
     rows[rows.indexOf(row)] = edited;
     return { status: 200, json: toShown(edited) };
   }
@@ -117,25 +169,30 @@ export class VercelStandIn implements StandIn {
   /** Vercel reports a conflict in a successful response. */
   #create(project: string, row: NewRow): Response {
     const rows = this.rows(project);
-    if (!this.#fits(rows, row)) return failure(400, "bad_request");
+    const fault = findFault(rows, row);
+    if (fault !== undefined) return failure(400, fault);
     const isTaken = rows.some(
       ({ key, target, gitBranch }) =>
         key === row.key && !gitBranch && target.some((each) => row.target.includes(each)),
     );
     const failed = [{ error: { code: "ENV_CONFLICT", message: "It exists", value: row.value } }];
     if (isTaken) return { status: 201, json: { failed } };
-    return { status: 201, json: { created: toShown(this.add(row, project)), failed: [] } };
+    const isHidden = this.storesAllAsSensitive && !publicName.test(row.key);
+    const added = this.add(isHidden ? { ...row, type: "sensitive" } : row, project);
+    return { status: 201, json: { created: toShown(added), failed: [] } };
   }
+}
 
-  #fits(rows: readonly Row[], row: NewRow, replaced?: Row): boolean {
-    const all = rows.filter((each) => each !== replaced && each.target[0] === row.target[0]);
-    const text = [...all, row].map(({ key, value }) => key + value).join("");
-    return (
-      /^(?!TZ$|NOW_REGION$)[a-z_]\w{0,255}$/i.test(row.key) &&
-      (row.comment?.length ?? 0) <= 500 &&
-      !(row.type === "sensitive" && row.target.includes("development")) &&
-      all.length < 1_000 &&
-      Buffer.byteLength(text) <= 64 * 1024
-    );
-  }
+function findFault(rows: readonly Row[], row: NewRow, replaced?: Row): string | undefined {
+  const all = rows.filter((each) => each !== replaced && each.target[0] === row.target[0]);
+  const text = [...all, row].map(({ key, value }) => key + value).join("");
+  const mustBeReadable = row.target.includes("development") || publicName.test(row.key);
+  const faults = {
+    KEY_RESERVED: ["TZ", "NOW_REGION"].includes(row.key),
+    KEY_INVALID_CHARACTERS: !/^[a-z_]\w{0,255}$/i.test(row.key),
+    BAD_REQUEST: (row.comment?.length ?? 0) > 500 || (row.type === "sensitive" && mustBeReadable),
+    MAX_ENVS_EXCEEDED: all.length >= 1_000,
+    VALUE_INVALID_LENGTH: Buffer.byteLength(text) > 64 * 1024,
+  };
+  return Object.entries(faults).find(([, applies]) => applies)?.[0];
 }

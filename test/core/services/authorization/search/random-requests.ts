@@ -75,6 +75,7 @@ const vocabulary: Readonly<Record<string, readonly unknown[]>> = {
   ),
   "CreateProposal.folder": ["team/"],
   "PlanRetirement.folder": ["team/", "team/sub/"],
+  "FinishRetirement.folder": ["team/", "team/sub/"],
   "CreateProposal.name": ["team/a", "team/new", "db"],
   level: ["read", "list", "write", "manage"],
   "PutKeyGrant.level": ["decrypt", "encrypt"],

@@ -217,7 +217,10 @@ function rowsFor(
       ["CreateServiceToken", "RenewServiceToken", "CreateSync", "UpdateSync", "ResumeSync"],
       [{ on: [folder], also: [guard, denyOnly("holdfast:PutGrant", folder)] }],
     ),
-    ...each(["DeleteGrant", "RevokeServiceToken", "PlanRetirement"], [{ on: [folder] }]),
+    ...each(
+      ["DeleteGrant", "RevokeServiceToken", "PlanRetirement", "FinishRetirement"],
+      [{ on: [folder] }],
+    ),
     ...each(["RunSync", "PauseSync", "DeleteSync"], [{ on: [folder] }]),
     ...each(["GetEnvironmentHistory", "GetPastEnvironment"], [{ with: { folders: ["none/"] } }]),
     ...Object.fromEntries(

@@ -1,13 +1,19 @@
 // Attacks two protected environments with random writes, by several callers.
 //
 // There is no model: the judge is what the readers actually get, now and after every secret's next
-// value. After an accepted write, each reader must still get every variable. A rejected write is
+// value. After an accepted write, each reader must keep every old variable. A rejected write is
 // repeated with an override, and must then really take something away.
 import assert from "node:assert/strict";
 import type { HoldfastClient } from "../../../../../src/client/client.ts";
 import { Random } from "../../../../nemesis/random.ts";
 import { createApplication, type Application } from "./application.ts";
-import { findLosses, readEnvironment, unlessRefused, type Environment } from "./reads.ts";
+import {
+  findLosses,
+  readEnvironment,
+  unlessRefused,
+  withoutAdditions,
+  type Environment,
+} from "./reads.ts";
 import type { Credentials, Outcome, Stage, Write } from "./stage.ts";
 import { secretNames, Writes, type DrawnWrite } from "./writes.ts";
 
@@ -30,6 +36,7 @@ export class Attack {
   /** Collects the outcomes, such as `accepted DeleteSecret` and `rejected AWS DeleteSecret`. */
   readonly #seen: Set<string>;
   readonly #log: string[] = [];
+  #first: Reads = [];
 
   private constructor(stage: Stage, random: Random, app: Application, seen: Set<string>) {
     this.random = random;
@@ -47,7 +54,8 @@ export class Attack {
       await createApplication(stage, random, `app${seed}`),
       seen,
     );
-    assert.ok(!(await attack.read()).includes(undefined), "both environments work at the start");
+    attack.#first = await attack.read();
+    assert.ok(!attack.#first.includes(undefined), "both environments work at the start");
     return attack;
   }
 
@@ -133,12 +141,17 @@ export class Attack {
     );
   }
 
+  withoutAdditions(reads: Reads): Reads {
+    return reads.map((each, at) => withoutAdditions(each, this.#first[at]));
+  }
+
   requireNothingLost(before: Outlook, after: Outlook): void {
+    const now = this.withoutAdditions(before.now);
     // Someone who has only begun to read, and would stop at the next value anyway, loses nothing.
     const isStable = this.findLosses(before.now, before.next).length === 0;
-    const later = this.findLosses(isStable ? before.now : before.next, after.next);
+    const later = this.findLosses(isStable ? now : this.withoutAdditions(before.next), after.next);
     const losses = [
-      ...this.findLosses(before.now, after.now),
+      ...this.findLosses(now, after.now),
       ...later.map((loss) => `${loss}, at the next value`),
       ...findStuck(before, after).filter((name) => isNeeded(before, name)),
     ];

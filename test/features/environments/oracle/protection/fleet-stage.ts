@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { HoldfastClient } from "../../../../../src/client/client.ts";
+import { refuseCall } from "../../../../../src/contract/errors/errors.ts";
 import { functionAt } from "../../../../../src/features/rotation/function-at.ts";
 import { RotationScheduler } from "../../../../../src/features/rotation/rotation-scheduler.ts";
 import { stateFrom } from "../../../../support/kept-state.ts";
@@ -34,7 +35,11 @@ export class FleetStage implements Stage {
   client(credentials?: Credentials, regionName: string = from): HoldfastClient {
     const region = this.regions.fleet.region(regionName);
     if (credentials === undefined) return clientOf(region);
-    return clientOf(region, authenticate(region, { token: credentials.token }) ?? assert.fail());
+    const principal = authenticate(region, { token: credentials.token });
+    if (principal !== undefined) return clientOf(region, principal);
+    // A service token ends with its environment.
+    const call = () => Promise.reject(refuseCall("unrecognized_client", {}));
+    return clientOf({ name: region.name, parts: region.parts, call } as unknown as typeof region);
   }
 
   write(write: Write): Promise<Outcome> {
@@ -55,7 +60,7 @@ export class FleetStage implements Stage {
       },
       onEvent: () => undefined,
       onInternalError: (error) => errors.push(error),
-      onFatal: (error) => errors.push(error),
+      onJobError: (error) => errors.push(error),
     });
     scheduler.poll();
     while (due.size > 0) {

@@ -31,6 +31,7 @@ export async function run(client: HoldfastClient, folder: string) {
 export type Served = Partial<Record<"GetSecretValue" | "run", Variables>>;
 
 export interface Environment {
+  readonly prefixes: readonly string[];
   /** The secrets that a read uses, with the definition. */
   readonly needed: ReadonlySet<string>;
   /** The needed secrets that are neither in its folders nor under a definition's `uses`. */
@@ -80,6 +81,7 @@ export async function readEnvironment(
   const isDeclared = (name: string): boolean =>
     folders.some((each) => name.startsWith(each.prefix) || each.definition?.uses.includes(name));
   return {
+    prefixes: folders.map(({ prefix }) => prefix),
     undeclared: [...whole.secrets].filter((name) => !isDeclared(name)),
     needed: new Set([...whole.secrets, `${folder}.environment`]),
     origins: new Map(Array.from(variablesOf(folders), ([name, { secret }]) => [name, secret.name])),
@@ -100,11 +102,34 @@ export function findLosses(before?: Environment, after?: Environment): string[] 
       if (lost.length > 0) losses.push(`${reader} loses ${lost.join(", ")} in ${read}`);
     }
   }
-  // A new secret may take a variable over. A secret that was overridden until now may not.
-  for (const [name, origin] of after.origins) {
-    if (before.origins.get(name) !== origin && before.candidates.has(`${name} ${origin}`)) {
-      losses.push(`${name} falls back to ${origin}`);
+  // A new secret may take a variable over. An overridden one or a new include may not.
+  for (const [name, former] of before.origins) {
+    const origin = after.origins.get(name) ?? former;
+    const isIncluded = before.prefixes.some((each) => origin.startsWith(each));
+    if (origin !== former && (before.candidates.has(`${name} ${origin}`) || !isIncluded)) {
+      losses.push(`${name} now comes from ${origin}`);
     }
   }
   return losses;
+}
+
+/** Leaves out the variables that have been added since `first`, which may be taken back. */
+export function withoutAdditions(
+  environment: Environment | undefined,
+  first: Environment | undefined,
+): Environment | undefined {
+  if (environment === undefined) return undefined;
+  const isOld = ([name]: readonly [string, string]): boolean =>
+    environment.origins.get(name) === first?.origins.get(name);
+  const served = Array.from(environment.served, ([reader, reads]): [string, Served] => [
+    reader,
+    Object.fromEntries(
+      Object.entries(reads).map(([read, variables]) => [
+        read,
+        Object.fromEntries(Object.entries(variables).filter(isOld)),
+      ]),
+    ),
+  ]);
+  const origins = new Map([...environment.origins].filter(isOld));
+  return { ...environment, origins, served: new Map(served) };
 }
