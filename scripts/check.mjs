@@ -10,6 +10,7 @@ import { runStaticChecks } from "./static-checks.mjs";
 import {
   headCommit,
   landingFiles,
+  mustRunAlone,
   recordTimes,
   slowFiles,
   tiers,
@@ -61,8 +62,15 @@ export async function testSecondTier(args) {
   const named = Object.entries(parts).filter(([flag]) => args.includes(flag));
   const chosen = named.flatMap(([, choose]) => choose()).map(({ path }) => path);
   const files = tiers().second.filter((path) => named.length === 0 || chosen.includes(path));
-  if (files.length === 0) return conclude([]);
-  return conclude([await runMocha("slow tests", [...inParallel, ...options, ...files])]);
+  // An option such as --grep could leave one of two runs without a test, which is a failure.
+  const alone = options.every((each) => each === "--record") ? files.filter(mustRunAlone) : [];
+  const others = files.filter((path) => !alone.includes(path));
+  const results = [];
+  if (alone.length > 0) results.push(await runMocha("slow tests, alone", [...options, ...alone]));
+  if (others.length > 0) {
+    results.push(await runMocha("slow tests", [...inParallel, ...options, ...others]));
+  }
+  return conclude(results);
 }
 
 function filesOfCi() {

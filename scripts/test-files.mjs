@@ -29,6 +29,11 @@ export function tiers() {
   return { all: [...second, ...first], first, second };
 }
 
+/** Whether the file tests the timeouts of other programs, which a busy disk can exceed. */
+export function mustRunAlone(/** @type {string} */ path) {
+  return isIn(suites.alone, path);
+}
+
 /** The files of the second tier from which CI selects. */
 export function slowFiles() {
   return described(tiers().second.filter((path) => !isOfEveryLanding(path)));

@@ -61,7 +61,8 @@ describe("npm test", () => {
     write("node_modules/wireit/bin/wireit.js", "");
     symlinkSync(join(packageFolder(), "node_modules/mocha"), join(project, "node_modules/mocha"));
     for (const path of ["", "node_modules/."]) write(`${path}package-lock.json`, '{"packages":{}}');
-    const suites = { slow: { selected: [], deleted: [] }, everyLanding: [], always: [] };
+    const slow = { selected: [], deleted: [] };
+    const suites = { slow, everyLanding: [], always: [], alone: ["timely"] };
     write("test/suites.json", JSON.stringify(suites));
     const times = { "test/selected.slow.test.ts": 1_680, "test/deleted.slow.test.ts": 1 };
     write("test/times.json", JSON.stringify(times));
@@ -132,6 +133,14 @@ describe("npm test", () => {
       "test/selected.slow.test.ts",
       "test/unlisted.slow.test.ts",
     ]);
+  });
+
+  it("runs no other file beside one that must run alone", () => {
+    for (const name of ["timely-a", "timely-b"]) add(`${name}.slow`, `it("runs", () => ${job});`);
+    add("other.slow", 'it("runs", () => require("fs").appendFileSync("jobs", "other"));');
+
+    assert.match(run(0, "slow"), /\n5 passed, 0 failed\n$/);
+    assert.equal(readFileSync(join(project, "jobs"), "utf8"), "()()other");
   });
 
   it("leaves CI each slow file that is not listed, beside a selection that fills its own budget", () => {
