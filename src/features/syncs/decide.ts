@@ -62,6 +62,8 @@ export interface Comparison {
   readonly leftAlone: readonly string[];
   /** The sync would have deleted these, but someone has edited them. They are in `leftAlone`. */
   readonly kept: readonly string[];
+  /** The former writer or a person has created these. Only an adoption deletes them. */
+  readonly unclaimed: readonly string[];
   /** Whether this region wrote this ledger, and so lacks none of its changes. */
   readonly isKnown: boolean;
   /** Whether a write could undo a change that this region lacks. */
@@ -96,7 +98,15 @@ export function compare(situation: Situation): Comparison {
   const { copies, observation, remembered } = situation;
   const { entries } = observation;
   const ledger = findOwnLedger(situation);
-  const owned = ledger?.names ?? new Map<string, Written>();
+  const wanted = new Set(copies.map(({ name }) => name));
+  const others = [...entries.keys()].filter((name) => !wanted.has(name));
+  const owned = new Map(ledger?.names);
+  const unclaimed = others.filter(
+    (name) => ledger?.names.has(name) === false && entries.get(name)?.isInDoubt,
+  );
+  for (const name of unclaimed) {
+    if (isAdopted(situation, name)) owned.set(name, { digest: "0", stamp: pending });
+  }
   const isEdited = (name: string): boolean => {
     const stamp = owned.get(name)?.stamp ?? pending;
     return stamp !== pending && stamp !== entries.get(name)?.stamp;
@@ -107,8 +117,6 @@ export function compare(situation: Situation): Comparison {
     owned.get(copy.name)?.stamp !== entries.get(copy.name)?.stamp ||
     entries.get(copy.name)?.isOutdated?.(copy) === true;
   const present = copies.filter(({ name }) => entries.has(name));
-  const wanted = new Set(copies.map(({ name }) => name));
-  const others = [...entries.keys()].filter((name) => !wanted.has(name));
   const kept = others.filter((name) => isEdited(name) && !isAdopted(situation, name));
   const deleted = others.filter((name) => owned.has(name) && !kept.includes(name));
   const edited = copies.filter(({ name }) => isEdited(name));
@@ -130,8 +138,9 @@ export function compare(situation: Situation): Comparison {
     deleted,
     leftAlone: others.filter((name) => !deleted.includes(name)),
     kept,
+    unclaimed,
     isKnown,
-    isAhead: !isKnown && (copies.some(isLost) || deleted.length + edited.length > 0),
+    isAhead: !isKnown && (copies.some(isLost) || [...deleted, ...edited, ...unclaimed].length > 0),
   };
 }
 

@@ -102,7 +102,10 @@ export class Planner {
     const toState = (each: Sync) =>
       toSituation({ sync: each, source, remembered, vanished }, opened, observation);
     const comparison = compare(toState(fresh));
-    const { created, changed, foreign, deleted, leftAlone, isAhead } = comparison;
+    const { created, changed, foreign, isAhead } = comparison;
+    const dropped = choices.adopt ? comparison.unclaimed : [];
+    const deleted = [...comparison.deleted, ...dropped];
+    const leftAlone = comparison.leftAlone.filter((name) => !dropped.includes(name));
     const unreadable = store.listUnreadable?.(source.copies) ?? [];
     const recreated = choices.repairs ? unreadable.filter((it) => comparison.owned.has(it)) : [];
     const abandoned = leftAlone.filter(
@@ -137,7 +140,7 @@ export class Planner {
       id: digestOf(shown.join("\n")).slice(0, 32),
       created: namesOf(created),
       changed: [...rewritten].sort(),
-      adopted: namesOf(foreign),
+      adopted: [...namesOf(foreign), ...dropped],
       deleted,
       // The keys of another's secret may be a part of its value.
       leftAlone: "replace" in store ? [] : leftAlone.toSorted(),
@@ -231,7 +234,7 @@ function namesOf(copies: readonly Copy[]): string[] {
 
 function warnOfNames(
   { rotated }: Source,
-  { edited, kept }: Comparison,
+  { edited, kept, unclaimed }: Comparison,
   { abandoned, recreated }: Record<"abandoned" | "recreated", readonly string[]>,
 ): string[] {
   return [
@@ -242,6 +245,8 @@ function warnOfNames(
     rotated.length > 0 && `${listNames(rotated)} is rotated. ${oldPasswordWarning}`,
     abandoned.length > 0 &&
       `An earlier sync wrote ${listNames(abandoned)}, which this one leaves alone. Delete there what nothing needs.`,
+    unclaimed.length > 0 &&
+      `${listNames(unclaimed)} appeared there during the failover, and may be a copy of a lost variable. Only --adopt deletes it.`,
     recreated.length > 0 &&
       `This plan deletes and recreates ${listNames(recreated)} there, because only a new variable can be readable.`,
   ].filter((each) => each !== false);

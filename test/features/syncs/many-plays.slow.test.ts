@@ -14,6 +14,6 @@ describe("a sync under random faults", () => {
     for (let seed = first; seed < first + count; seed += 1) unaided += Number(await playSync(seed));
 
     console.log(`      ${unaided} of ${count} plays ended current without an operator.`);
-    assert.ok(unaided >= Math.floor(count / 6));
+    assert.ok(unaided >= Math.floor(count / 4));
   });
 });

@@ -54,6 +54,37 @@ describe("a sync's order of writes", () => {
     assert.equal(world.copies()["A"], "a3");
   });
 
+  for (const [what, adopt, expected] of [
+    ["deletes", true, { A: "a1", B: "b1", THEIRS: "t1" }],
+    ["keeps", false, { A: "a1", B: "b1", C: "c1", THEIRS: "t1" }],
+  ] as const) {
+    it(`stops for a copy whose claim a takeover has replaced, and ${what} it as told`, async () => {
+      const world = await started();
+      const { america, europe } = world.regions;
+      await world.pass(60_000);
+      world.network = async (sender, { method }, arrive) => {
+        if (sender !== europe || method !== "PATCH") return arrive();
+        world.network = async (_other, _request, next) => next();
+        await world.sleep(9_000);
+        return arrive();
+      };
+      await world.failOver();
+      await world.pass();
+      await world.save({ "shop/prod/C": "c1" }, america);
+      await world.pass(60_000);
+      world.standIn.edit("THEIRS", "t1");
+      await assertStopped(world, /may be newer/, europe);
+
+      const { plan } = await europe.call("ResumeSync", { ...web, adopt });
+      await world.pass(60_000);
+
+      assert.match(String(plan?.warnings), /\bC appeared there during the failover/);
+      assert.deepEqual(plan?.deleted, adopt ? ["C"] : []);
+      assert.deepEqual(world.copies(), expected);
+      assert.equal((await world.describe(europe)).state, "current");
+    });
+  }
+
   it("waits for an operator if a copy was edited before a failover", async () => {
     const world = await started();
     world.standIn.edit("A", "edited");

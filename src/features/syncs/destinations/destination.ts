@@ -23,6 +23,8 @@ export interface Entry {
   readonly obstacle?: string | undefined;
   /** Whether it must be written although it has the copy's value, such as to change its type. */
   readonly isOutdated?: (copy: Copy) => boolean;
+  /** Whether the former writer may have created it, under a claim that a takeover has replaced. */
+  readonly isInDoubt?: boolean;
 }
 
 export interface Observation {

@@ -2,7 +2,7 @@
 // be read back nor carry a comment, so the ledger is an Actions variable beside the secrets.
 import { z } from "zod";
 import { loadSealedBox, publicKeyBytes } from "../../../core/crypto/sealed-box.ts";
-import { SyncError, type KnownError, type Request } from "../requests/connection.ts";
+import { quietMs, SyncError, type KnownError, type Request } from "../requests/connection.ts";
 import { listNames } from "../shared/words.ts";
 import { formatLedger, parseLedger, toStamp } from "./ledger.ts";
 import {
@@ -22,10 +22,13 @@ const maxValueBytes = 48 * 1024;
 const writes = ["POST", "PUT", "PATCH", "DELETE"];
 
 const repositorySchema = z.object({ id: z.number(), owner: z.object({ id: z.number() }) });
+const dateSchema = z.iso.datetime({ offset: true }).transform(Date.parse);
 const secretSchema = z.object({
   name: z.string().regex(/^\w+$/),
-  updated_at: z.iso.datetime({ offset: true }),
+  created_at: dateSchema,
+  updated_at: dateSchema,
 });
+const variableSchema = z.object({ value: z.string(), updated_at: dateSchema });
 const listSchema = z.object({ total_count: z.number(), secrets: z.array(secretSchema) });
 const keySchema = z.object({
   key_id: z.string(),
@@ -95,14 +98,18 @@ function findProblem(copies: readonly Copy[], entries: Observation["entries"]): 
   return `GitHub holds at most ${maxSecrets} secrets there, and there would be ${count} before the sync deletes any.`;
 }
 
-function toEntries({ secrets, total_count }: z.infer<typeof listSchema>): Observation["entries"] {
+/** `takeoverAt` is the date of the ledger, if a takeover was its last change. */
+function toEntries(
+  { secrets, total_count }: z.infer<typeof listSchema>,
+  takeoverAt = -Infinity,
+): Observation["entries"] {
   if (total_count > secrets.length) {
     throw new SyncError("lasting", "GitHub has listed only some of the secrets there.");
   }
   return new Map(
-    secrets.map((each) => [
-      each.name.toUpperCase(),
-      { stamp: toStamp(Date.parse(each.updated_at)) },
+    secrets.map(({ name, created_at, updated_at }) => [
+      name.toUpperCase(),
+      { stamp: toStamp(updated_at), isInDoubt: Math.abs(created_at - takeoverAt) <= quietMs },
     ]),
   );
 }
@@ -147,14 +154,14 @@ function open({ parts, url = usualUrl, ids, credential, connection }: Target): S
         "GET",
         `${scope}/secrets?per_page=${maxSecrets}`,
       );
-      const entries = toEntries(connection.parse(listSchema, await connection.read(listing)));
+      const list = connection.parse(listSchema, await connection.read(listing));
       const reading = toRequest("read the variables", "GET", `${scope}/variables/${ledgerName}`);
       const response = await connection.read({ ...reading, accepts: [404] });
       hasLedger = response.status !== 404;
-      const text = hasLedger
-        ? connection.parse(z.object({ value: z.string() }), response).value
-        : undefined;
-      return { text, ledger: parseLedger(text), entries };
+      const variable = hasLedger ? connection.parse(variableSchema, response) : undefined;
+      const ledger = parseLedger(variable?.value);
+      const entries = toEntries(list, ledger?.isNew ? variable?.updated_at : undefined);
+      return { text: variable?.value, ledger, entries };
     },
     async saveLedger(ledger) {
       const [method, path] = hasLedger
