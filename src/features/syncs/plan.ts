@@ -103,9 +103,7 @@ export class Planner {
       toSituation({ sync: each, source, remembered, vanished }, opened, observation);
     const comparison = compare(toState(fresh));
     const { created, changed, foreign, isAhead } = comparison;
-    const dropped = choices.adopt ? comparison.unclaimed : [];
-    const deleted = [...comparison.deleted, ...dropped];
-    const leftAlone = comparison.leftAlone.filter((name) => !dropped.includes(name));
+    const { adopted, deleted, leftAlone } = sortForeignNames(comparison, choices);
     const unreadable = store.listUnreadable?.(source.copies) ?? [];
     const recreated = choices.repairs ? unreadable.filter((it) => comparison.owned.has(it)) : [];
     const abandoned = leftAlone.filter(
@@ -140,7 +138,7 @@ export class Planner {
       id: digestOf(shown.join("\n")).slice(0, 32),
       created: namesOf(created),
       changed: [...rewritten].sort(),
-      adopted: [...namesOf(foreign), ...dropped],
+      adopted,
       deleted,
       // The keys of another's secret may be a part of its value.
       leftAlone: "replace" in store ? [] : leftAlone.toSorted(),
@@ -180,6 +178,19 @@ export class Planner {
       },
     });
   }
+}
+
+/** An adoption also takes over the unclaimed names, which the sync then deletes. */
+function sortForeignNames(
+  { foreign, unclaimed, deleted, leftAlone }: Comparison,
+  { adopt }: Choices,
+): Record<"adopted" | "deleted" | "leftAlone", string[]> {
+  const dropped = adopt ? unclaimed : [];
+  return {
+    adopted: [...namesOf(foreign), ...dropped],
+    deleted: [...deleted, ...dropped],
+    leftAlone: leftAlone.filter((name) => !dropped.includes(name)),
+  };
 }
 
 async function listMissingShares(call: OperationCall, { folder: prefix }: Sync) {
