@@ -176,9 +176,9 @@ export function kindOf(kinds: Hooks["secretKinds"], secret: SecretRecord): Secre
 
 export interface SyncedVariable {
   readonly name: string;
-  /** It is undefined if it was not read. */
+  /** The value is undefined if it was not read, as for a variable that the sync leaves out. */
   readonly value: string | undefined;
-  /** The stored values from which it is built: its own, and then those to which that refers. */
+  /** The first part is the variable's own stored value. The others are the values it refers to. */
   readonly parts: readonly {
     /** This is the reference as text, such as `shop/prod/db#password`. */
     readonly id: string;
@@ -188,11 +188,11 @@ export interface SyncedVariable {
     readonly isSetting: boolean;
     readonly refers: boolean;
   }[];
-  /** The secrets, or their keys, that it overrides. */
+  /** The variable overrides these inherited secrets, or keys of them. */
   readonly overridden: readonly { readonly name: string; readonly key: string | undefined }[];
 }
 
-/** The effect of a batch asks these of each sync that the batch reaches. */
+/** The dry run of a batch calls these functions for each sync that the batch reaches. */
 export interface Syncs {
   /** Whether the sync is paused or failing. */
   readonly isStopped: (deps: ServiceDeps, sync: Sync) => boolean;

@@ -7,7 +7,7 @@
 # brace on the last line, so a copy that was cut short does nothing.
 {
 set -eu
-# Root installs for every user, also under a strict umask. The user's settings get their own.
+# Root installs for every user, also under a strict umask. The user's settings stay private.
 umask 022
 
 # The node fills in these values. Each line of `files` has a platform, a checksum and a name.

@@ -69,8 +69,9 @@ export function findAcceptedAt({ consent, resumedAt }: Sync): number {
 }
 
 /**
- * A consent from below feature level 20 has no list, and covers what existed at its time. So does
- * any consent for a variable without references, even if a left-out variable later refers to it.
+ * A consent from below feature level 20 lists no exposures, and covers those that existed at its
+ * time. Any consent also covers a variable without references that existed at its time, even if a
+ * left-out variable later refers to that variable.
  */
 export function findUnaccepted(sync: Sync, exposures: readonly Exposure[]): Exposure[] {
   const { exposed = [], at } = sync.consent ?? {};

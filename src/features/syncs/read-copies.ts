@@ -145,7 +145,7 @@ function digestVersions({ value, parts }: SyncedVariable): string {
   return digestOf([isField, ...versions].join("\n")).slice(0, 16);
 }
 
-/** It makes no request, so it does not count the variables that others have stored there. */
+/** This check makes no request, so it ignores the foreign variables at the destination. */
 export const foreseeProblem: Syncs["findProblem"] = (sync, variables) => {
   const { kind } = parseDestination(sync.destination);
   const [exposure] = findUnaccepted(sync, findExposures(sync, variables));

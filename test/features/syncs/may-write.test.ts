@@ -151,6 +151,20 @@ describe("a sync's deletion", () => {
 describe("a variable that a sync leaves out", () => {
   const except = { selection: { except: ["B"] } };
 
+  it("arrives below level 20 once an owner has accepted that in an update", async () => {
+    const world = await started("github", except);
+    const { america } = world.regions;
+    america.announceLevel(19);
+    await world.save({ "shop/prod/A": "x{{holdfast:./B}}" });
+    await world.pass();
+    await assertStopped(world, /that the sync leaves out/);
+
+    await america.call("UpdateSync", { ...web, ...except });
+    await world.pass();
+
+    assert.deepEqual(world.copies(), { A: "xb1" });
+  });
+
   for (const [way, changes] of [
     ["through a reference", { "shop/prod/A": "x{{holdfast:./B}}" }],
     ["under a new name", { "shop/prod/B": undefined, "shop/prod/C": "b1" }],

@@ -105,6 +105,23 @@ describe("a sync to Vercel", () => {
     }
   });
 
+  it("goes on if the team's shared variables cannot be listed", async () => {
+    const world = await open({ "shop/prod/A": "a1" });
+    world.network = async (_sender, { url }, arrive) =>
+      url.pathname === "/v1/env"
+        ? { status: 403, json: { error: { code: "forbidden" } } }
+        : arrive();
+
+    await world.create();
+    await world.pass();
+
+    const { state, notes } = await world.describe();
+    assert.deepEqual(
+      [state, notes],
+      ["current", ["The team's shared variables were not checked."]],
+    );
+  });
+
   it("keeps the variable of an integration", async () => {
     const world = await open({ "shop/prod/A": "a1" });
     const row = { key: "A", value: "theirs", type: "encrypted", target: ["production"] };

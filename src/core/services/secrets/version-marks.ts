@@ -41,7 +41,7 @@ export function findVersionMark(
   if (next === undefined) return mark;
   // A version that was never current has never had the mark.
   if (replaced >= 0 && next.changes.includes("unmarked")) return "true";
-  // The first change of a tag adds it, and the last one has removed it if it is missing now.
+  // The first change of a tag adds the tag. If the tag is missing now, the last change removed it.
   const isSingle = ([first, second]: typeof entries) =>
     first !== undefined && first.earliest === undefined && second === undefined;
   const hadMark = (since === 0 && isSingle(earlier)) || (mark === undefined && isSingle(later));

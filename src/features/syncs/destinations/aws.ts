@@ -216,7 +216,7 @@ async function identify(client: Client, { connection }: Target): Promise<Identit
   return { account, ids: [account] };
 }
 
-/** Throws unless the sync may write that secret. Returns undefined if there is none. */
+/** Throws unless the sync may write the secret at AWS. Returns undefined if it is missing. */
 async function describeSecret(client: Client, account: string | undefined) {
   const secret = await client.read("DescribeSecret", {}, secretSchema);
   if (secret !== undefined && secret.ARN.split(":")[4] !== account) {
