@@ -8,12 +8,12 @@ export function durationMs(text: string): number {
   return Number(count) * (unitMs[unit] ?? NaN);
 }
 
-/** A day is in UTC, and a time of day without a zone is local. NaN for any other string. */
+/** A bare day, and a time of day without a zone, are local. NaN for any other string. */
 export function dateMs(text: string): number {
   const [, day = ""] = /^(\d{4}-\d\d-\d\d)(?:[T ]\d.*)?$/.exec(text) ?? [];
   // `Date.parse` turns 30 February into 2 March.
   const isDay = (new Date(day).toJSON() as string | null)?.startsWith(day) === true;
-  return isDay ? Date.parse(text) : NaN;
+  return isDay ? Date.parse(text === day ? `${day}T00:00` : text) : NaN;
 }
 
 /** Undefined for a string that is neither, or for a time before 1970. */

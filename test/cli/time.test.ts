@@ -1,7 +1,15 @@
 import assert from "node:assert/strict";
 import type { Command, Option } from "commander";
 import { describe, it } from "mocha";
-import { days, daysAgo, fixedTime, pastTime, seconds, time } from "../../src/cli/core/time.ts";
+import {
+  days,
+  daysAgo,
+  expiry,
+  fixedTime,
+  pastTime,
+  seconds,
+  time,
+} from "../../src/cli/core/time.ts";
 import { buildProgram } from "../../src/cli/program.ts";
 
 function optionsOf(command: Command): Option[] {
@@ -34,7 +42,6 @@ describe("times and durations in options", () => {
   });
 
   it("read dates, and need a zone only where a guess would do harm", () => {
-    assert.equal(time("2026-01-31"), Date.UTC(2026, 0, 31));
     assert.equal(pastTime("2020-01-31T12:00+02:00"), Date.UTC(2020, 0, 31, 10));
     assert.equal(time("2020-01-31T12:00"), new Date(2020, 0, 31, 12).getTime());
     assert.throws(() => pastTime("2020-01-31T12:00"), /with its zone/);
@@ -44,6 +51,23 @@ describe("times and durations in options", () => {
       assert.throws(() => time(text), /Expected a time such as/, text);
     }
   });
+
+  for (const [zone, midnight] of [
+    ["Asia/Tokyo", "2026-01-30T15:00Z"],
+    ["America/Los_Angeles", "2026-01-31T08:00Z"],
+  ] as const) {
+    it(`take a bare day as the caller's in ${zone}, except for an expiry date`, () => {
+      const { TZ } = process.env;
+      process.env["TZ"] = zone;
+      try {
+        assert.equal(pastTime("2026-01-31"), Date.parse(midnight));
+        assert.equal(expiry("2030-01-31"), "2030-01-31");
+      } finally {
+        if (TZ === undefined) delete process.env["TZ"];
+        else process.env["TZ"] = TZ;
+      }
+    });
+  }
 
   it("convert a duration to the option's unit", () => {
     assert.deepEqual(["90", "90s", "30m", "7d"].map(seconds), [90, 90, 1_800, 604_800]);

@@ -128,8 +128,38 @@ describeConsole("a secret's page", (harness) => {
       .getByRole("row", { name: /Created/ })
       .getByRole("button", { name: /^Roll back/ })
       .click();
-    await confirm(page, "Roll back");
+    await button(page, "Preview").click();
+    await confirm(page, "Change 1 secret");
     assert.equal(await storedValue(harness, secretId), json("a", "one"));
+  });
+
+  it("rolls back as the command does, so a value is as secret as it was", async () => {
+    const secretId = "settings/PORT";
+    const tags = [{ key: "holdfast:plain", value: "true" }];
+    await harness.client.createSecret({ name: secretId, secretString: "3000", tags });
+    const versions = [{ secretString: "hunter2" }];
+    const change = {
+      name: secretId,
+      action: "update",
+      versions,
+      removeTagKeys: ["holdfast:plain"],
+    };
+    await harness.client.changeSecrets({ changes: [change] });
+    const page = await harness.open(`/secret/${secretId}?tab=history`);
+
+    for (const [rows, expected] of [
+      [1, ["3000", "true"]],
+      [2, ["hunter2", undefined]],
+    ] as const) {
+      const rollbacks = page.getByRole("button", { name: /^Roll back/ });
+      await rollbacks.nth(rows - 1).waitFor();
+      await rollbacks.first().click();
+      await button(page, "Preview").click();
+      await confirm(page, "Change 1 secret");
+
+      const { secretString, plain } = await harness.client.getSecretValue({ secretId });
+      assert.deepEqual([secretString, plain], expected);
+    }
   });
 
   it("marks keys as settings, and removes the mark", async () => {

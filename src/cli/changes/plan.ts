@@ -6,7 +6,7 @@ import type { Hazard } from "../../contract/hazards.ts";
 import { splitIntoBatches, type Change } from "../core/batches.ts";
 import { UsageError } from "../core/errors.ts";
 import type { PlanOptions } from "../core/input.ts";
-import { showProgress, type Output } from "../core/output.ts";
+import { isoDate, showProgress, type Output } from "../core/output.ts";
 import { withShares } from "../../features/environments/shared/shares.ts";
 import { consentTo, effectJson } from "./effect.ts";
 import { checkChanges, type Checked } from "./check.ts";
@@ -15,6 +15,8 @@ export interface ApplyPlanOptions extends PlanOptions {
   readonly atomic?: true;
   /** No source with this prefix is offered for sharing. */
   readonly unshareable?: string | undefined;
+  /** A plan that goes back names this time first. */
+  readonly at?: number | undefined;
 }
 
 /** One line of a plan. Only `change` may hold a value. */
@@ -43,6 +45,7 @@ export async function applyPlan(
     );
   }
   const checked = await check(client, changes);
+  const at = items.length > 0 ? options.at : undefined;
   const isDryRun = options.dryRun === true;
   const prompts = !isDryRun && options.yes !== true && batches > 0;
   const warnings = [...(checked.warnings ?? []), ...items.map(({ warning }) => warning)];
@@ -53,7 +56,7 @@ export async function applyPlan(
       warnings,
       hazards: items.flatMap(({ hazard }) => hazard ?? []),
       changed: changes,
-      lines: planLines(items),
+      lines: [...(at === undefined ? [] : [`Back to ${isoDate(at)}:`]), ...planLines(items)],
       summary: summary("Would change", changes, batches),
       mustConfirm: prompts,
       unshareable: options.unshareable,

@@ -1,41 +1,29 @@
-// `holdfast secret history`, `secret rollback` and `holdfast restore`. An old value comes back as a
-// new version, read and written with the caller's own rights.
+// `holdfast secret history`, `secret rollback`, `undo --secret` and `restore --prefix`. An old
+// value comes back as a new version, read and written with the caller's own rights.
 import type { Command } from "commander";
-import { byName } from "../../base/objects.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { isLeased } from "../../contract/skip-leased.ts";
 import { EarlierValues } from "../../features/undo/shared/earlier-values.ts";
+import { describeObstacles } from "../../features/undo/shared/obstacle-text.ts";
 import {
-  estimateNote,
-  isRotated,
-  type RestoreItem,
-  planPurged,
-  planRestore,
-  toReturn,
-  unknown,
-} from "../../features/undo/shared/restore-plan.ts";
+  isUndoable,
+  planGoingBack,
+  toJustBefore,
+  type PlanSource,
+} from "../../features/undo/shared/planner.ts";
+import { isRotated, unknown, type RestoreItem } from "../../features/undo/shared/secret-plan.ts";
+import type { DescribeSecretResponse } from "../../generated/public-contract.ts";
 import type { History, UndoSource } from "../../features/undo/shared/values.ts";
 import { hazard } from "../../contract/hazards.ts";
-import { isSameValue } from "../../contract/secret-value.ts";
 import { labelsOf } from "../../contract/version-labels.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
 import { isoDate, isStructured, printWarning, reply, type Output } from "../core/output.ts";
 import { applyPlan, type ApplyPlanOptions } from "./plan.ts";
-import {
-  forEachSecret,
-  leasedFailure,
-  readProblem,
-  secretsUnder,
-  type ListedSecret,
-} from "./read-secrets.ts";
+import { forEachSecret, leasedFailure, readProblem, secretsUnder } from "./read-secrets.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { prefixAdvice } from "../../contract/name-prefix.ts";
-import {
-  describeObstacles,
-  type FolderSource,
-} from "../../features/undo/shared/environment-plans.ts";
 import { definedFolder, isMarkedAsDefinition } from "../../contract/environment-definition.ts";
 
 export interface RollbackOptions extends ApplyPlanOptions {
@@ -95,9 +83,11 @@ export async function history(
           ),
         ...tagKeys.map((key) => `tag ${key}`),
       ],
+      ChangeId: by.changeId,
     }),
   );
-  return { json: { Entries }, columns: ["Entries", "Date", "Principal", "Changes", "Details"] };
+  const columns = ["Entries", "Date", "Principal", "Changes", "Details", "ChangeId"] as const;
+  return { json: { Entries }, columns };
 }
 
 export async function rollback(
@@ -118,22 +108,50 @@ export async function rollback(
   if (!past.versionIds.includes(versionId)) {
     throw cannotRollBack(past, `it has no version ${versionId}`);
   }
-  const expectedVersionId = labels.get(current) ?? "";
-  const value = {
-    ...(await values.read(versionId)),
-    ...(past.stateAt && { plain: past.stateAt.plain }),
-  };
-  const present = await values.read(expectedVersionId);
-  if (isSameValue(value, present)) return applyPlan(client, [], options, self);
-  const isRepeated = (options.to ?? options.at) === undefined && (await values.isRolledBack());
-  const item: RestoreItem = {
-    name,
-    action: "restore",
-    detail: `the value of version ${versionId}${estimateNote(past)}`,
-    change: { name, action: "update", expectedVersionId, ...toReturn(value, present) },
-    hazard: isRepeated ? hazard("rollback_repeated", { name }) : undefined,
-  };
-  return applyPlan(client, [item], { ...options, yes: true }, self);
+  const source = { ...toSource(client, secret), value: (_: string, id: string) => values.read(id) };
+  const items = await planGoingBack(source, { versionId, stateAt: past.stateAt });
+  const isChosen = (options.to ?? options.at) !== undefined;
+  const isRepeated = items.length > 0 && !isChosen && (await values.isRolledBack());
+  const repetition = isRepeated ? hazard("rollback_repeated", { name }) : undefined;
+  const plan = items.map((item) => ({ ...item, hazard: repetition }));
+  return applyPlan(client, plan, { ...options, yes: true }, self);
+}
+
+/** `holdfast undo --secret` takes an ID from the history of one secret. */
+export async function undoOfSecret(
+  client: HoldfastClient,
+  changeId: string,
+  options: ApplyPlanOptions & { readonly secret: string },
+  self: Command,
+): Promise<Output> {
+  const secret = await client.describeSecret({ secretId: options.secret });
+  const { name = "", arn } = secret;
+  const { entries } = await client.getSecretHistory({ secretId: String(arn) });
+  const entry = entries.find((each) => each.changeId === changeId);
+  if (entry === undefined) {
+    const hint = `Run ${quotedCommand("secret history", name)} to see its changes.`;
+    throw new CommandFailure("change_not_found", `${name} has no change ${changeId}`, hint);
+  }
+  if (!isUndoable(entry)) throw notUndoable();
+  const destination = toJustBefore(entry);
+  const items = await planGoingBack(toSource(client, secret), destination, new Set([name]));
+  const output = await applyPlan(client, items, { ...options, at: destination.at }, self);
+  return { ...output, json: { ChangeId: changeId, ...output.json } };
+}
+
+export function notUndoable(): CommandFailure {
+  return new CommandFailure(
+    "change_not_undoable",
+    "Nothing was changed: an undo brings back only values and definitions, and no rotated password",
+    "Set a tag, a note, an expiry date, a rotation or protection again by its own command.",
+  );
+}
+
+/** A plan for one secret needs no permission to list secrets. */
+function toSource(client: HoldfastClient, secret: DescribeSecretResponse): PlanSource {
+  const { name = "", versionIdsToStages: secretVersionsToStages } = secret;
+  const secrets = [{ ...secret, name, secretVersionsToStages }];
+  return { ...sourceOf(client), secrets, purged: [], forEach: forEachSecret };
 }
 
 async function describeStored(client: HoldfastClient, secretId: string) {
@@ -173,7 +191,6 @@ export async function restore(
   self: Command,
 ): Promise<Output> {
   const { prefix } = options;
-  const { region } = await client.status();
   const source = await openFolder(client, prefix);
   const { secrets, purged } = source;
   const isPartial = await warnIfPartial(client, prefix, self);
@@ -184,18 +201,15 @@ export async function restore(
       `${prefixAdvice} Run ${quotedCommand("secret list")} to see the secrets.`,
     );
   }
-  const planned = await forEachSecret(secrets, (secret) =>
-    planRestore(source, secret, { ...options, region }),
-  );
-  warnOfNewer(planned.flat(), self);
+  const items = await planGoingBack(source, options);
+  warnOfNewer(items, self);
   await warnOfInherited(client, secrets, options, self);
-  const lost = planPurged(purged, options.at);
-  const output = await applyPlan(client, [...planned.flat(), ...lost].sort(byName), options, self);
+  const output = await applyPlan(client, items, options, self);
   const json = { At: isoDate(options.at), ...output.json };
   return { ...output, json, isFailure: isPartial || output.isFailure === true };
 }
 
-export async function openFolder(client: HoldfastClient, prefix: string): Promise<FolderSource> {
+export async function openFolder(client: HoldfastClient, prefix: string): Promise<PlanSource> {
   const secrets = await secretsUnder(client, prefix);
   const { purgedSecrets: purged } = await allPages("purgedSecrets", (nextToken) =>
     client.listPurgedSecrets({ prefix, nextToken }),
@@ -211,7 +225,7 @@ export function warnOfNewer(items: readonly RestoreItem[], self: Command): void 
 /** Names the changes outside the prefix that keep its environments from being as they were. */
 async function warnOfInherited(
   client: HoldfastClient,
-  secrets: readonly ListedSecret[],
+  secrets: PlanSource["secrets"],
   { prefix, at, deleteNew, folderLists = [] }: RestoreOptions,
   self: Command,
 ): Promise<void> {

@@ -2,6 +2,8 @@
 // too. The work is in ../environment, which loads only when one of them runs.
 import { Option, type Command } from "commander";
 import { command } from "../core/command.ts";
+import { clientOptionsOf, connect } from "../core/connection.ts";
+import { UsageError } from "../core/errors.ts";
 import {
   forceOption,
   environmentOption,
@@ -12,6 +14,7 @@ import {
   yesOption,
   type PlanOptions,
 } from "../core/input.ts";
+import type { Output } from "../core/output.ts";
 import { atOption, expiry, pastTime, time, timeExamples } from "../core/time.ts";
 import type { HistoryOptions } from "../environment/history.ts";
 import type { RenameOptions } from "../environment/rename.ts";
@@ -169,20 +172,25 @@ export const commands = [
 
   command(
     "undo",
-    "undo one change of an environment",
+    "undo one change from a history",
     "9b1e07a3 -e prod",
-    "4d42dc66 -e shared/prod/",
+    "9b1e07a3 API_KEY -e prod",
+    "4d42dc66 --secret billing/db",
   )
     .argument("<change>", "its ID in the history")
+    .argument("[variable...]", "only these variables of that change")
     .addOption(environmentOption)
+    .addOption(
+      new Option("--secret <secret>", "a secret, instead of an environment").conflicts(
+        "environment",
+      ),
+    )
     .addOption(forceOption)
     .addOptions(planOptions)
     .details(
       "It changes only the folder that -e names, so an inherited change needs its own folder.",
     )
-    .run(async (change: string, options: UndoOptions, self: Command) =>
-      (await import("../environment/undo.ts")).undo(change, options, self),
-    ),
+    .run(undo),
 
   command("edit", "edit the environment as a .env file, in $VISUAL or $EDITOR", "", "-e staging")
     .addOptions([environmentOption, forceOption, ...proposeOptions, yesOption])
@@ -207,3 +215,24 @@ export const commands = [
       (await import("../environment/promote.ts")).promote([from, to], names, options, self),
     ),
 ];
+
+async function undo(
+  change: string,
+  variables: readonly string[],
+  { secret, ...options }: UndoOptions & { readonly secret?: string },
+  self: Command,
+): Promise<Output> {
+  if (!/^[\da-f]{8}$/.test(change)) {
+    const history = quotedCommand("history", { environment: options.environment });
+    throw new UsageError(`Invalid change: expected an ID from ${history}`);
+  }
+  if (secret === undefined) {
+    return (await import("../environment/undo.ts")).undo(change, variables, options, self);
+  }
+  if (variables.length > 0) {
+    throw new UsageError("--secret undoes a whole secret: name no variable");
+  }
+  using client = await connect({ ...clientOptionsOf(self), otherRegions: [] });
+  const { undoOfSecret } = await import("../changes/undo.ts");
+  return await undoOfSecret(client, change, { ...options, secret }, self);
+}

@@ -11,7 +11,7 @@ import { command } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { formatOf, isStructured, printWarning, reply, type Output } from "../core/output.ts";
-import { daysAgo, time, timeExamples } from "../core/time.ts";
+import { daysAgo, inUtc, time, timeExamples } from "../core/time.ts";
 
 interface UsageOptions {
   readonly by?: UsageGrouping;
@@ -54,7 +54,7 @@ export const commands = [
 function month(text: string): string {
   if (/^\d{4}-(0[1-9]|1[0-2])$/.test(text)) return text;
   try {
-    return new Date(time(text)).toISOString().slice(0, 7);
+    return new Date(time(inUtc(text))).toISOString().slice(0, 7);
   } catch {
     throw new InvalidArgumentError(`Expected a month such as 2026-01, or a time ${timeExamples}.`);
   }

@@ -11,6 +11,11 @@ function lacksZone(text: string): boolean {
   return /[T ]/.test(text) && !/(?:Z|[+-]\d\d:?\d\d)$/.test(text);
 }
 
+/** Makes a bare day one in UTC, for the dates that the server keeps by day or by month. */
+export function inUtc(text: string): string {
+  return text.replace(/^\d{4}-\d\d-\d\d$/, "$&T00:00Z");
+}
+
 /** A date, or a duration for that long ago, in milliseconds since 1970. */
 export function time(text: string): number {
   const ago = durationMs(text);
@@ -49,7 +54,7 @@ export function fixedTime(text: string): string {
 /** Parses a date, or a duration from now, into a value for the tag `holdfast:expires-at`. */
 export function expiry(text: string): string {
   const ahead = durationMs(text);
-  const date = new Date(Number.isNaN(ahead) ? dateMs(text) : Date.now() + ahead);
+  const date = new Date(Number.isNaN(ahead) ? dateMs(inUtc(text)) : Date.now() + ahead);
   if (date.getUTCFullYear() <= 9999) {
     return date.toISOString().replace(/\.\d+/, "").replace("T00:00:00Z", "");
   }

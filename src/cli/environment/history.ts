@@ -110,13 +110,14 @@ function toRow(change: EnvironmentChange, home: string) {
     Principal: change.principal,
     ProposedBy: change.proposedBy,
     What: describeItems(change, { home, arrow: "->" }).join("; "),
-    Items: change.items.map(({ secret, folder, variable, action, before, after }) => ({
+    Items: change.items.map(({ secret, folder, variable, action, before, after, renamedFrom }) => ({
       Secret: secret,
       Folder: folder,
       Variable: variable,
       Action: action,
       Before: before,
       After: after,
+      RenamedFrom: renamedFrom,
     })),
   };
 }

@@ -2,15 +2,12 @@
 import type { Command } from "commander";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { checkAll } from "../../contract/permissions.ts";
-import {
-  describeDifferences,
-  findUndoable,
-  planEnvironmentRestore,
-  planUndo,
-} from "../../features/undo/shared/environment-plans.ts";
+import { describeDifferences } from "../../features/undo/shared/obstacle-text.ts";
+import { findUndoable, planGoingBack, toJustBefore } from "../../features/undo/shared/planner.ts";
+import type { ChangedItem, EnvironmentChange } from "../../generated/public-contract.ts";
 import { applyPlan, type ApplyPlanOptions } from "../changes/plan.ts";
-import { openFolder, warnOfNewer, type RestoreOptions } from "../changes/undo.ts";
-import { CommandFailure, UsageError } from "../core/errors.ts";
+import { notUndoable, openFolder, warnOfNewer, type RestoreOptions } from "../changes/undo.ts";
+import { CommandFailure } from "../core/errors.ts";
 import { isoDate, printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
 import { findChanges } from "./history.ts";
@@ -21,13 +18,13 @@ export interface UndoOptions extends ApplyPlanOptions {
   readonly environment?: string | undefined;
 }
 
-export async function undo(changeId: string, options: UndoOptions, self: Command): Promise<Output> {
+export async function undo(
+  changeId: string,
+  variables: readonly string[],
+  options: UndoOptions,
+  self: Command,
+): Promise<Output> {
   const history = quotedCommand("history", { environment: options.environment });
-  if (!/^[\da-f]{8}$/.test(changeId)) {
-    throw new UsageError(
-      `Invalid change: expected an ID from ${history}. For one secret, use ${quotedCommand("secret rollback")}`,
-    );
-  }
   using session = await openForHistory(options.environment, "write", self);
   const { client, home } = session;
   const {
@@ -42,27 +39,48 @@ export async function undo(changeId: string, options: UndoOptions, self: Command
       [...gaps, `Run ${history} to see its changes.`].join(" "),
     );
   }
-  const byFolder = findUndoable(change);
+  const byFolder = findUndoable(variables.length > 0 ? narrow(change, variables) : change);
   const names = byFolder.get(home);
   const others = [...byFolder.keys()]
     .filter((folder) => folder !== home)
-    .map((environment) => quotedCommand("undo", changeId, { environment }))
+    .map((environment) => quotedCommand("undo", changeId, ...variables, { environment }))
     .join(" and ");
   if (names === undefined) throw nothingToUndo(home, others);
   await requireWritable(session, [...names]);
-  const { region } = await client.status();
-  const items = await planUndo(await openFolder(client, home), change, { names, region });
+  const destination = toJustBefore(change);
+  const items = await planGoingBack(await openFolder(client, home), destination, names);
   if (others !== "") {
     printWarning(`This undoes only the part in ${home}. For the rest, run ${others}.`, self);
   }
   const isPartial = session.partial.has(home);
   if (isPartial) printWarning(`You may not see all secrets of ${home}, so a part may stay.`, self);
-  const output = await applyPlan(client, items, options, self);
+  const output = await applyPlan(client, items, { ...options, at: destination.at }, self);
   return {
     ...output,
     json: { ChangeId: changeId, ...output.json },
     isFailure: isPartial || output.isFailure === true,
   };
+}
+
+/** Keeps the part of a change that concerns these variables, with both names of a rename. */
+function narrow(change: EnvironmentChange, variables: readonly string[]): EnvironmentChange {
+  const toNames = ({ variable, renamedFrom }: ChangedItem) =>
+    [variable ?? [], renamedFrom ?? []].flat();
+  const changed = change.items.map(toNames);
+  const [missing] = variables.filter((name) => !changed.flat().includes(name));
+  if (missing !== undefined) {
+    const message = `Nothing was changed: the change ${change.changeId} did not change ${missing}`;
+    throw new CommandFailure("change_not_found", message, "Name only variables of its row.");
+  }
+  const wanted = changed.filter((names) => names.some((name) => variables.includes(name))).flat();
+  const secrets = change.items.filter((item) =>
+    toNames(item).some((name) => wanted.includes(name)),
+  );
+  const items = change.items.filter((item) => secrets.some(({ secret }) => secret === item.secret));
+  const others = items.flatMap(toNames).filter((name) => !wanted.includes(name));
+  if (others.length === 0) return { ...change, items };
+  const message = `Nothing was changed: one secret holds ${wanted[0]} and ${others.join(", ")}`;
+  throw new CommandFailure("change_not_undoable", message, "Name them all, or set the one value.");
 }
 
 /** A person who may change nothing would otherwise get a plan with a denial for each secret. */
@@ -78,13 +96,7 @@ async function requireWritable({ client, home }: Session, names: readonly string
 }
 
 function nothingToUndo(home: string, others: string): CommandFailure {
-  if (others === "") {
-    const message =
-      "Nothing was changed: an undo brings back only values and definitions, and no rotated password";
-    const hint =
-      "Set a tag, a note, an expiry date, a rotation or protection again by its own command.";
-    return new CommandFailure("change_not_undoable", message, hint);
-  }
+  if (others === "") return notUndoable();
   const message = `Nothing was changed: that change was not made in ${home}`;
   return new CommandFailure(
     "change_not_undoable",
@@ -107,9 +119,11 @@ export async function restoreEnvironment(
     throw new CommandFailure("secret_not_found", `${labelOf(environment)} has no secrets`, hint);
   }
   await requireWritable(session, past.ownSecrets);
-  const { region } = await client.status();
-  const source = await openFolder(client, home);
-  const items = await planEnvironmentRestore(source, past, { ...options, region });
+  const items = await planGoingBack(
+    await openFolder(client, home),
+    options,
+    new Set(past.ownSecrets),
+  );
   warnOfNewer(items, self);
   const Differences = describeDifferences(past, home);
   for (const each of Differences) printWarning(each, self);

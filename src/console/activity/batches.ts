@@ -8,10 +8,9 @@ import { read, usePaged } from "../ui/calls.ts";
 import { useChecks } from "../ui/can.ts";
 import { plural } from "../ui/time.tsx";
 
-/** The changes of one request have the same time and principal. */
 export interface Batch {
   readonly date: number;
-  readonly principal: string | undefined;
+  readonly changeId: string;
   readonly changes: readonly { readonly history: History; readonly entry: HistoryEntry }[];
 }
 
@@ -41,9 +40,9 @@ function batchesIn(histories: readonly UseQueryResult<History>[], since: number)
     .filter(({ entry }) => (entry.date ?? 0) >= since);
   const batches = new Map<string, Batch>();
   for (const change of changes) {
-    const { date = 0, principal } = change.entry;
-    const key = `${date} ${principal}`;
-    batches.set(key, { date, principal, changes: [...(batches.get(key)?.changes ?? []), change] });
+    const { date = 0, changeId = "" } = change.entry;
+    const earlier = batches.get(changeId)?.changes ?? [];
+    batches.set(changeId, { date, changeId, changes: [...earlier, change] });
   }
   return [...batches.values()].sort((one, other) => other.date - one.date);
 }

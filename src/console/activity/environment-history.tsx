@@ -12,7 +12,7 @@ import {
   formatHistoryCsv,
   nameAuthor,
 } from "../../features/undo/shared/change-text.ts";
-import { findUndoable } from "../../features/undo/shared/environment-plans.ts";
+import { findUndoable } from "../../features/undo/shared/planner.ts";
 import type { EnvironmentChange } from "../../generated/public-contract.ts";
 import type { RequestOf } from "../api.ts";
 import { read, usePaged } from "../ui/calls.ts";

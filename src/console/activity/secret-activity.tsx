@@ -6,7 +6,7 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Table, { type TableProps } from "@cloudscape-design/components/table";
 import { useState, type ReactNode } from "react";
-import { definedFolder } from "../../contract/environment-definition.ts";
+import { isUndoable } from "../../features/undo/shared/planner.ts";
 import { useChecks } from "../ui/can.ts";
 import { secretPath, withQuery } from "../ui/links.ts";
 import { PageLink } from "../ui/text.tsx";
@@ -17,22 +17,8 @@ import { ChangedKeys, changeOf } from "./entry.tsx";
 import { principalOf } from "../ui/principal.tsx";
 import { UndoDialog } from "./undo-dialog.tsx";
 
-/** Undo does not restore settings, such as tags. */
-const undoable = ["created", "value", "labels", "deleted", "undeleted"];
-
 function namesIn({ changes }: Batch): string[] {
-  return changes
-    .filter(({ entry }) => entry.changes.some((each) => undoable.includes(each)))
-    .map(({ history }) => history.name ?? "");
-}
-
-/** The definition that a first write has stored stays, as in `findUndoable`. */
-function withoutFirstDefinition(batch: Batch): Batch {
-  const changes = batch.changes.filter(
-    ({ entry, history: { name = "" } }) =>
-      definedFolder(name) === undefined || !entry.changes.includes("created"),
-  );
-  return changes.length > 0 ? { ...batch, changes } : batch;
+  return changes.filter(({ entry }) => isUndoable(entry)).map(({ history }) => history.name ?? "");
 }
 
 /** Those that the user may both read and write. */
@@ -56,7 +42,7 @@ function columnsIn(
       cell: ({ entry, at }) =>
         at === 0 && (
           <>
-            <Time at={entry.date} />
+            <Time at={entry.date} /> <span className="mono">{entry.changeId}</span>
             <Box variant="small" display="block">
               {principalOf(entry)}
             </Box>
@@ -127,7 +113,7 @@ export function SecretActivity({ folder }: { readonly folder: string }): ReactNo
           ...columnsIn(folder, deleted),
           {
             header: "Actions",
-            cell: ({ batch, at }) => at === 0 && undo(withoutFirstDefinition(batch)),
+            cell: ({ batch, at }) => at === 0 && undo(batch),
           },
         ]}
       />
@@ -135,7 +121,7 @@ export function SecretActivity({ folder }: { readonly folder: string }): ReactNo
         <UndoDialog
           key="undo"
           folder={folder}
-          scope={open === "folder" ? { kind: "folder" } : { kind: "batch", batch: open }}
+          scope={open === "folder" ? { kind: "folder" } : { kind: "change", change: open }}
           onClose={opener(undefined)}
         />
       )}

@@ -1,16 +1,18 @@
-// Undoing a batch, or restoring a folder to a time: first a preview, then one batch of changes.
+// Every way back in the console: first a preview, and then one batch of changes.
 import Alert from "@cloudscape-design/components/alert";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import { useState, type ReactNode } from "react";
 import { timeIn } from "../../base/time-text.ts";
+import { toJustBefore } from "../../features/undo/shared/planner.ts";
 import { useBatchEffect } from "../effects/effect.tsx";
-import { useCall } from "../ui/calls.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
 import { TimeField } from "../ui/time-field.tsx";
 import { formatTime, plural } from "../ui/time.tsx";
 import { useAutoHide, useTask } from "../values/reveal.ts";
+import { RotationWarning } from "../values/view.tsx";
+import { shortId } from "./entry.tsx";
 import { planScope, type Planned, type Scope } from "./undo-plan.ts";
 
 interface UndoDialogProps {
@@ -26,9 +28,10 @@ interface Plan extends Planned {
   readonly when: string;
 }
 
-function dateOf(scope: Scope): number | undefined {
-  if (scope.kind === "batch") return scope.batch.date;
-  return scope.kind === "change" ? scope.change.date : undefined;
+function toTitle(scope: Scope, folder: string): string {
+  if (scope.kind === "version") return `Roll back to version ${shortId(scope.versionId)}`;
+  if (scope.kind === "change") return `Undo the change of ${formatTime(Number(scope.change.date))}`;
+  return `Restore ${folder || "all secrets"}`;
 }
 
 export function UndoDialog({
@@ -37,21 +40,18 @@ export function UndoDialog({
   onClose,
   onDone = onClose,
 }: UndoDialogProps): ReactNode {
-  const region = useCall("Status", {}).data?.region;
-  const date = dateOf(scope);
+  const needsTime = scope.kind === "folder" || scope.kind === "environment";
   const [typed, setTyped] = useState("");
-  const [deleteNew, setDeleteNew] = useState(date !== undefined);
+  const [deleteNew, setDeleteNew] = useState(false);
   const [plan, setPlan] = useState<Plan>();
   const task = useTask();
-  const title = date
-    ? `Undo the change of ${formatTime(date)}`
-    : `Restore ${folder || "all secrets"}`;
-  const timeNow = (): number | undefined => (date ? date - 1 : timeIn(typed, Date.now()));
+  const title = toTitle(scope, folder);
   const preview = async (): Promise<void> => {
-    const at = timeNow() ?? 0;
-    if (date === undefined && at > Date.now()) throw new Error("Enter a time in the past.");
-    const planned = await planScope(scope, { folder, at, region, deleteNew });
-    setPlan({ ...planned, when: date ? "just before this change" : formatTime(at) });
+    const at = timeIn(typed, Date.now()) ?? 0;
+    if (at > Date.now()) throw new Error("Enter a time in the past.");
+    const to = scope.kind === "change" ? toJustBefore(scope.change) : { at, deleteNew };
+    const other = scope.kind === "change" ? "just before this change" : "this version";
+    setPlan({ ...(await planScope(scope, folder, to)), when: needsTime ? formatTime(at) : other });
   };
   if (plan !== undefined) {
     return <Preview title={title} plan={plan} onClose={onClose} onDone={onDone} />;
@@ -60,7 +60,7 @@ export function UndoDialog({
     <Dialog
       title={title}
       action="Preview"
-      disabled={timeNow() === undefined}
+      disabled={needsTime && timeIn(typed, Date.now()) === undefined}
       change={{
         isPending: task.pending !== undefined,
         error: (task.error as Error | undefined) ?? null,
@@ -71,11 +71,12 @@ export function UndoDialog({
       onDismiss={onClose}
     >
       <span className="wrap">
-        Secrets in {folder || "all folders"} get their earlier values back, as new versions. The
-        preview reads the values that differ, and each read is audited. It changes nothing.
+        An earlier value comes back as a new version. The preview reads the values that differ, and
+        each read is audited. It changes nothing.
       </span>
-      {date === undefined && <TimeField label="Time" value={typed} onChange={setTyped} />}
-      {scope.kind !== "change" && (
+      {scope.kind === "version" && scope.secret.rotationEnabled === true && <RotationWarning />}
+      {needsTime && <TimeField label="Time" value={typed} onChange={setTyped} />}
+      {needsTime && (
         <Checkbox
           checked={deleteNew}
           description="They can be restored for 30 days."

@@ -1,49 +1,29 @@
-// What undoing a batch, or restoring a folder, would do. The planner is that of `holdfast restore`.
+// Gives the planner of `holdfast undo` and `holdfast restore` what it needs in the console.
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { pagesOf } from "../../contract/pages.ts";
-import { byName } from "../../base/objects.ts";
-import {
-  planPurged,
-  planRestore,
-  type RestoreItem,
-  type RestoreTarget,
-} from "../../features/undo/shared/restore-plan.ts";
+import { describeDifferences } from "../../features/undo/shared/obstacle-text.ts";
+import { planGoingBack } from "../../features/undo/shared/planner.ts";
+import type { ListedSecret, RestoreItem, ToTime } from "../../features/undo/shared/secret-plan.ts";
 import type { UndoSource } from "../../features/undo/shared/values.ts";
-import type {
-  EnvironmentChange,
-  PurgedSecret,
-  SecretListEntry,
-} from "../../generated/public-contract.ts";
+import type { EnvironmentChange, PurgedSecret } from "../../generated/public-contract.ts";
 import { ApiError, call } from "../api.ts";
 import { allowedAmong, can, type Check } from "../ui/can.ts";
 import { readValue } from "../values/reveal.ts";
-import { listingOf, type Batch } from "./batches.ts";
-import { quotedCommand } from "../../contract/commands/remedy.ts";
-import {
-  describeDifferences,
-  planEnvironmentRestore,
-  planUndo,
-  type FolderSource,
-} from "../../features/undo/shared/environment-plans.ts";
+import { listingOf } from "./batches.ts";
 
-/** A batch is known from the histories of secrets, and a change from that of an environment. */
 export type Scope =
   | { readonly kind: "folder" | "environment" }
-  | { readonly kind: "batch"; readonly batch: Batch }
+  | { readonly kind: "version"; readonly secret: ListedSecret; readonly versionId: string }
   | {
       readonly kind: "change";
-      readonly change: EnvironmentChange;
-      readonly names: ReadonlySet<string>;
+      readonly change: Pick<EnvironmentChange, "changeId" | "date">;
+      /** Without these, the plan has each secret of the folder whose history has the change. */
+      readonly names?: ReadonlySet<string>;
     };
 
 export interface Planned {
   readonly items: readonly RestoreItem[];
   readonly warnings: readonly string[];
-}
-
-interface Undo extends RestoreTarget {
-  readonly folder: string;
-  /** Only the secrets that it changed. */
-  readonly batch: Batch | undefined;
 }
 
 /** Of one batch. */
@@ -73,40 +53,31 @@ const source: UndoSource = {
   },
 };
 
-/** For a batch, only the secrets that have changed since, which come first. */
-async function secretsOf(
-  { folder, at }: Pick<Undo, "folder" | "at">,
-  shown: ReadonlySet<string | undefined> | undefined,
-): Promise<SecretListEntry[]> {
+/** A change needs only the secrets that have changed since, which the listing has first. */
+async function listSecrets(folder: string, { at, changeId }: ToTime): Promise<ListedSecret[]> {
   const request = {
     ...listingOf(folder),
     includeDefinitions: true,
     sortBy: "last-changed-date",
     sortOrder: "desc",
   };
-  const isCandidate = ({ name, lastChangedDate = 0 }: SecretListEntry): boolean =>
-    shown === undefined || lastChangedDate > at || shown.has(name);
-  const secrets: SecretListEntry[] = [];
+  const secrets: ListedSecret[] = [];
   for await (const page of pagesOf((nextToken) => call("ListSecrets", { ...request, nextToken }))) {
-    secrets.push(...page.secretList.filter(isCandidate));
+    const recent = page.secretList.filter((it) => !changeId || Number(it.lastChangedDate) > at);
+    secrets.push(...recent.map((each) => ({ ...each, name: String(each.name) })));
     if (secrets.length > maxSecrets) {
       throw new Error(
         `This concerns over ${maxSecrets} secrets. Choose a folder further down, or use ${quotedCommand("restore")}.`,
       );
     }
-    if (!page.secretList.every(isCandidate)) break;
+    if (recent.length < page.secretList.length) break;
   }
-  return secrets;
+  return secrets.filter(({ name }) => name.startsWith(folder));
 }
 
-async function purgedOf({ folder: prefix, batch }: Undo): Promise<PurgedSecret[]> {
-  const purged: PurgedSecret[] = [];
-  for await (const page of pagesOf((nextToken) =>
-    call("ListPurgedSecrets", { prefix, nextToken }),
-  )) {
-    purged.push(...page.purgedSecrets);
-  }
-  return purged.filter(({ deletedDate }) => batch === undefined || deletedDate === batch.date);
+async function listPurged(prefix: string): Promise<PurgedSecret[]> {
+  const pages = pagesOf((nextToken) => call("ListPurgedSecrets", { prefix, nextToken }));
+  return (await Array.fromAsync(pages)).flatMap(({ purgedSecrets }) => purgedSecrets);
 }
 
 /** A change that would be denied must not fail the others of its batch. */
@@ -128,47 +99,29 @@ async function ifPermitted(item: RestoreItem): Promise<RestoreItem> {
     : { name, action: "cannot", detail: `you may not ${item.action} it` };
 }
 
-async function planOne(listed: SecretListEntry, undo: Undo): Promise<readonly RestoreItem[]> {
-  const secret = { ...listed, name: listed.name ?? "" };
-  const { batch } = undo;
-  if (batch === undefined) return planRestore(source, secret, undo);
-  const past = await source.history(secret.name, undo.at);
-  const isOfBatch = past.entries.some(
-    ({ date, principal }) => date === batch.date && principal === batch.principal,
-  );
-  if (!isOfBatch) return [];
-  const known = { ...source, history: () => Promise.resolve(past) };
-  return planRestore(known, secret, { ...undo, undoneAt: batch.date });
-}
-
 /** Reads the values that would change. */
-export async function planScope(scope: Scope, target: Omit<Undo, "batch">): Promise<Planned> {
-  if (scope.kind === "folder" || scope.kind === "batch") {
-    const batch = scope.kind === "batch" ? scope.batch : undefined;
-    return { items: await planSecrets({ ...target, batch }), warnings: [] };
+export async function planScope(scope: Scope, folder: string, to: ToTime): Promise<Planned> {
+  if (scope.kind === "version") {
+    const one = { ...source, secrets: [scope.secret], purged: [], forEach };
+    return { items: await planGoingBack(one, { versionId: scope.versionId }), warnings: [] };
   }
-  const names = scope.kind === "change" ? scope.names : undefined;
-  const folderSource: FolderSource = {
-    ...source,
-    secrets: (await secretsOf(target, names)).map((each) => ({ ...each, name: String(each.name) })),
-    purged: await purgedOf({ ...target, batch: undefined }),
-    forEach,
-  };
-  const { items, warnings } =
-    scope.kind === "change"
-      ? { items: await planUndo(folderSource, scope.change, { ...target, ...scope }), warnings: [] }
-      : await planEnvironment(folderSource, target);
+  const request = { name: folder, at: to.at, view: "restore", deleteNew: to.deleteNew };
+  const past = scope.kind === "environment" ? await call("GetPastEnvironment", request) : undefined;
+  const names = scope.kind === "change" ? scope.names : past && new Set(past.ownSecrets);
+  let secrets = await listSecrets(folder, to);
+  let purged = await listPurged(folder);
+  if (scope.kind === "change" && names === undefined) {
+    // Only a secret's history tells whether it belongs to the change.
+    const known = await allowedAmong(
+      "GetSecretHistory",
+      secrets.map(({ name }) => name),
+    );
+    secrets = secrets.filter((each) => known.has(each.name));
+    purged = purged.filter(({ deletedDate }) => deletedDate === scope.change.date);
+  }
+  const items = await planGoingBack({ ...source, secrets, purged, forEach }, to, names);
+  const warnings = past ? describeDifferences(past, folder) : [];
   return { items: await Promise.all(items.map(ifPermitted)), warnings };
-}
-
-async function planEnvironment(
-  folderSource: FolderSource,
-  target: Omit<Undo, "batch">,
-): Promise<Planned> {
-  const { folder: name, at, deleteNew } = target;
-  const past = await call("GetPastEnvironment", { name, at, view: "restore", deleteNew });
-  const items = await planEnvironmentRestore(folderSource, past, target);
-  return { items, warnings: describeDifferences(past, name) };
 }
 
 async function forEach<Item, Result>(
@@ -180,22 +133,4 @@ async function forEach<Item, Result>(
     results.push(...(await Promise.all(items.slice(at, at + concurrency).map(work))));
   }
   return results;
-}
-
-async function planSecrets(undo: Undo): Promise<readonly RestoreItem[]> {
-  const shown = undo.batch && new Set(undo.batch.changes.map(({ history }) => history.name));
-  const listed = (await secretsOf(undo, shown)).filter(({ name = "" }) =>
-    name.startsWith(undo.folder),
-  );
-  // Whether a batch changed a secret is known only from its history.
-  const known =
-    undo.batch &&
-    (await allowedAmong(
-      "GetSecretHistory",
-      listed.map(({ name = "" }) => name),
-    ));
-  const secrets = listed.filter(({ name = "" }) => known?.has(name) ?? true);
-  const planned = await forEach(secrets, (secret) => planOne(secret, undo));
-  const items = await Promise.all(planned.flat().map(ifPermitted));
-  return [...planPurged(await purgedOf(undo), undo.at), ...items].sort(byName);
 }

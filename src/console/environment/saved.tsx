@@ -32,13 +32,8 @@ export function Saved({ results, count, folder, onDismiss }: Props): ReactNode {
     staleTime: "static",
     gcTime: 0,
   });
-  const [entry] = history?.entries ?? [];
-  const batch = history &&
-    entry && {
-      date: entry.date ?? 0,
-      principal: entry.principal,
-      changes: results.map(({ name = "" }) => ({ history: { ...history, name }, entry })),
-    };
+  const [change] = history?.entries ?? [];
+  const names = new Set(results.map(({ name = "" }) => name));
   const opener = (next: "open" | "closed") => () => {
     setOpen(next === "open");
   };
@@ -48,14 +43,14 @@ export function Saved({ results, count, folder, onDismiss }: Props): ReactNode {
         type="success"
         dismissible
         onDismiss={onDismiss}
-        action={batch && <Button onClick={opener("open")}>Undo</Button>}
+        action={change && <Button onClick={opener("open")}>Undo</Button>}
       >
         Saved {plural(count, "change")}.
       </Alert>
-      {isOpen && batch && (
+      {isOpen && change && (
         <UndoDialog
           folder={folder}
-          scope={{ kind: "batch", batch }}
+          scope={{ kind: "change", change, names }}
           onClose={opener("closed")}
           onDone={onDismiss}
         />

@@ -68,6 +68,7 @@ export function HistoryTab({ secret }: SecretProps): ReactNode {
           empty={<Empty title="No recorded changes" />}
           columnDefinitions={[
             { header: "When", cell: ({ date }) => <Time at={date} format="exact" /> },
+            { header: "ID", cell: ({ changeId }) => <span className="mono">{changeId}</span> },
             { header: "Change", cell: changeOf },
             {
               header: "Difference",

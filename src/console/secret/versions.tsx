@@ -1,15 +1,14 @@
 // A secret's versions and their staging labels.
 import Badge from "@cloudscape-design/components/badge";
-import Box from "@cloudscape-design/components/box";
 import ButtonDropdown from "@cloudscape-design/components/button-dropdown";
 import Header from "@cloudscape-design/components/header";
 import Modal from "@cloudscape-design/components/modal";
 import { useState, type ReactNode } from "react";
 import { shortId } from "../activity/entry.tsx";
+import { UndoDialog } from "../activity/undo-dialog.tsx";
 import type { ResponseOf } from "../api.ts";
-import { useBatchEffect } from "../effects/effect.tsx";
 import { useCall, usePaged } from "../ui/calls.ts";
-import { useCan } from "../ui/can.ts";
+import { useCan, useCanAll } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { TextField } from "../ui/fields.tsx";
@@ -18,7 +17,7 @@ import { PagedTable } from "../ui/paged-table.tsx";
 import { Empty } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { currentLabel, readValue, useAutoHide, type Value } from "../values/reveal.ts";
-import { RotationWarning, ValueDiff, ValueView } from "../values/view.tsx";
+import { ValueDiff, ValueView } from "../values/view.tsx";
 import type { Secret, SecretProps } from "./secret.ts";
 
 type Version = ResponseOf<"ListSecretVersionIds">["versions"][number];
@@ -138,8 +137,12 @@ function Revealed(props: VersionDialogProps & { readonly values: readonly Value[
 /** A pending version that never became current is of a rotation that failed or is unfinished. */
 export function useMayRollBack(secret: Secret, versionId: string): boolean {
   const { name, isWritable, currentVersionId } = secret;
-  const request = { versionStage: currentLabel, moveToVersionId: versionId };
-  const isAllowed = useCan("UpdateSecretVersionStage", name, request) === true && isWritable;
+  const isPermitted = useCanAll([
+    ["GetSecretValue", name, { versionId }],
+    ["GetSecretValue", name],
+    ["PutSecretValue", name],
+  ]);
+  const isAllowed = isPermitted === true && isWritable;
   const history = useCall("GetSecretHistory", { secretId: name }, { enabled: isAllowed }).data;
   if (!isAllowed || history === undefined || versionId === currentVersionId) return false;
   const labels = history.entries
@@ -150,36 +153,10 @@ export function useMayRollBack(secret: Secret, versionId: string): boolean {
   return history.versionIds.includes(versionId) && !isOnlyPending;
 }
 
-/** Moves the label, so that no value passes through the browser. */
 export function RollbackDialog({ secret, versionId, onClose }: VersionDialogProps): ReactNode {
-  const { name } = secret;
-  const [expectedVersionId] = useState(secret.currentVersionId ?? "");
-  const success = `Rolled ${name} back to version ${shortId(versionId)}.`;
-  const labels = [{ label: currentLabel, versionId }];
-  const changes = [{ name, action: "update", expectedVersionId, labels }];
-  const effect = useBatchEffect({ changes });
-  const change = useChange("ChangeSecrets", {
-    success,
-    onSuccess: onClose,
-    errors: "inline",
-    consent: effect.consent,
-  });
-  return (
-    <Dialog
-      title={`Roll back to version ${shortId(versionId)}?`}
-      action="Roll back"
-      effect={effect}
-      change={change}
-      onConfirm={() => void change.run({ changes })}
-      onDismiss={onClose}
-    >
-      <Box>
-        {currentLabel} moves to this version, and applications get its value on their next read. The
-        version that is current now is kept as AWSPREVIOUS.
-      </Box>
-      {secret.rotationEnabled === true && <RotationWarning />}
-    </Dialog>
-  );
+  const listed = { ...secret, secretVersionsToStages: secret.versionIdsToStages ?? {} };
+  const scope = { kind: "version", secret: listed, versionId } as const;
+  return <UndoDialog folder="" scope={scope} onClose={onClose} />;
 }
 
 function LabelDialog({ secret: { name }, versionId, onClose }: VersionDialogProps): ReactNode {

@@ -13,7 +13,7 @@ export interface CommandTable {
   "rename": [[Word?, Word?], "environment", "all" | "force" | "dryRun" | "yes"];
   "edit": [[], "environment" | "reason", "force" | "propose" | "yes"];
   "history": [[Word?], "environment" | "since" | "until", "csv"];
-  "undo": [[Word?], "environment", "force" | "dryRun" | "yes"];
+  "undo": [[Word?, ...Word[]], "environment" | "secret", "force" | "dryRun" | "yes"];
   "diff": [[Word?, Word?], "at", "showValues" | "exitCode"];
   "promote": [[Word?, Word?, ...Word[]], "reason", "force" | "propose" | "dryRun" | "yes"];
   "proposal list": [[], "environment", "all"];

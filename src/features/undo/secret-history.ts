@@ -2,6 +2,7 @@
 // value.
 import { epochMs } from "../../base/ids.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
+import { digestOf } from "../../core/crypto/digest.ts";
 import { decodePurged, purgedTable } from "../../core/machine/history.ts";
 import { historyOf } from "../../core/machine/history-records.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
@@ -23,6 +24,11 @@ import { recordsOf } from "../../core/services/all-records.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 
 type Response = ResponseOf<"GetSecretHistory">;
+
+/** The entries of one batch have the same ID, in the histories of secrets and of environments. */
+export function toChangeId({ at, by }: Pick<HistoryEntry, "at" | "by">): string {
+  return digestOf(`${at} ${by}`).slice(0, 8);
+}
 
 export const getSecretHistory: Handler<"GetSecretHistory"> = async (call, { secretId, at }) => {
   const secret = findSecret(call, secretId);
@@ -72,6 +78,7 @@ function entryView(
 ): NonNullable<Response["entries"]>[number] {
   const present = (text: string): string | undefined => (text === "" ? undefined : text);
   return {
+    changeId: toChangeId(entry),
     date: epochMs(entry.at),
     ...authorOf(call, entry.by),
     changes: entry.changes,

@@ -282,4 +282,98 @@ describe("an environment's past on the command line", () => {
 
     assert.equal(stalePersons.length, 1);
   });
+
+  it("undoes one variable of a change, by the ID in that variable's history", async () => {
+    await lead.typed("set -e prod KEY=key-2 PORT=8080");
+    const [, id] = /\t([\da-f]{8})\n/.exec(await lead.typed("history PORT -e prod -o text")) ?? [];
+
+    await fails(`undo ${id} MAIL -e prod --yes`, /did not change MAIL/);
+    await lead.typed(`undo ${id} PORT -e prod --yes`);
+
+    const { KEY, PORT } = await served();
+    assert.deepEqual({ KEY, PORT }, { KEY: "key-2", PORT: "3000" });
+  });
+
+  it("does not undo one variable alone if its secret has others that changed", async () => {
+    await lead.store({ "prod/db": '{"USER":"u1","PASS":"p1"}' });
+    await mark();
+    await lead.store({ "prod/db": '{"USER":"u2","PASS":"p2"}' });
+
+    await fails(`undo ${await lastChange()} PASS -e prod --yes`, /one secret holds PASS and/);
+  });
+
+  it("undoes the change of a secret that no environment has", async () => {
+    await lead.store({ alone: "first" });
+    await mark();
+    await lead.store({ alone: "second" });
+    const findId = async () =>
+      (await node.client.getSecretHistory({ secretId: `${lead.app}/alone` })).entries[0]?.changeId;
+    const id = await findId();
+    await mark();
+    await lead.typed("secret update APP/alone --tag team=web");
+
+    await fails(`undo ${await findId()} --secret APP/alone --yes`, /brings back only values/);
+    await fails("undo 00000000 --secret APP/alone --yes", /has no change 00000000/);
+    await lead.typed(`undo ${id} --secret APP/alone --yes`);
+
+    assert.equal(await lead.stored("alone"), "first");
+  });
+
+  it("names the instant to which a plan goes back", async () => {
+    await lead.typed("set -e prod PORT=8080");
+
+    for (const line of [
+      "restore -e prod",
+      "restore --prefix APP/",
+      "secret rollback APP/prod/PORT",
+    ]) {
+      const plan = await lead.typed(`${line} --at ${then} --dry-run`);
+      assert.match(plan, new RegExp(`^Back to ${then}:\nrestore `, "m"));
+    }
+  });
+
+  it("shows a rename as one row, and undoes it by either name", async () => {
+    await lead.typed("rename PORT HTTP_PORT -e prod --yes");
+
+    assert.match(await lead.typed("history -e prod"), /^\w{8} .* PORT renamed to HTTP_PORT$/m);
+    await lead.typed(`undo ${await lastChange()} HTTP_PORT -e prod --yes`);
+
+    const { PORT, HTTP_PORT } = await served();
+    assert.deepEqual([PORT, HTTP_PORT], ["3000", undefined]);
+  });
+
+  it("exports the time before two renames, but not once the value is deleted", async () => {
+    await lead.typed("rename KEY API_KEY -e prod --yes");
+    await mark();
+    await lead.typed("rename API_KEY TOKEN -e prod --yes");
+    const line = `export - -e prod --at ${then}`;
+
+    assert.match(await lead.typed(line), /^KEY=key-1\n[^]*^URL=pg:\/\/key-1$/m);
+
+    await lead.typed("unset -e prod URL TOKEN --yes");
+    assert.doesNotMatch(await fails(line, /KEY has been deleted since/), /key-1/);
+  });
+
+  it("keeps a deleted value unreadable if its batch has added another value", async () => {
+    await storeAll(node.client, {
+      [`${lead.app}/prod/PORT`]: undefined,
+      [`${lead.app}/prod/OTHER`]: "other",
+    });
+
+    assert.match(await lead.typed("history -e prod"), /OTHER added; PORT removed/);
+    await fails(`export - -e prod --at ${then}`, /PORT has been deleted since/);
+  });
+
+  for (const way of ["restore --prefix APP/", "secret rollback APP/prod/.environment"]) {
+    it(`does not bring back an entry of uses through ${way}`, async () => {
+      await lead.store({ "keys/PAY": "pay-1" });
+      await lead.typed("env update prod --use APP/keys/PAY --yes");
+      const at = await mark();
+      await lead.typed("env update prod --remove-use APP/keys/PAY --yes");
+
+      await fails(`${way} --at ${at} --yes`, /it would let values refer to APP\/keys\/PAY again/);
+
+      assert.doesNotMatch(String(await lead.stored("prod/.environment")), /PAY/);
+    });
+  }
 });

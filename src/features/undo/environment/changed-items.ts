@@ -77,6 +77,32 @@ export function describeEdit(step: Step, edit: Edit, only?: string): readonly It
     .map((each) => ({ ...each, secret, folder: findNested(step.now, secret) ?? folder }));
 }
 
+/** A rename leaves no trace of its own. It removes one variable, and adds one with that value. */
+export function markRenames({ before, after }: Step, items: readonly Item[]): readonly Item[] {
+  const withValues = (moment: Moment, actions: readonly string[]) =>
+    items.flatMap((item) => {
+      const variable = moment.outline.variables.get(String(item.variable));
+      if (variable === undefined || !actions.includes(String(item.action))) return [];
+      return {
+        item,
+        value: variable.value ?? moment.outline.storedValue(recordOf(moment, variable)),
+      };
+    });
+  const removed = withValues(before, ["removed"]);
+  const added = removed.length === 0 ? [] : withValues(after, ["added", "restored"]);
+  const formerNames = new Map<Item, string | undefined>();
+  for (const { item, value } of removed) {
+    const [olds = [], news = []] = [removed, added].map((side) =>
+      side.filter((each) => each.item.folder === item.folder && isSameContent(each.value, value)),
+    );
+    const [next] = news;
+    if (next && olds.length + news.length === 2) formerNames.set(next.item, item.variable);
+  }
+  return items.map((item) =>
+    formerNames.has(item) ? { ...item, renamedFrom: formerNames.get(item) } : item,
+  );
+}
+
 /** A subfolder may have become an environment since. Its secrets are undone only there. */
 export function findNested({ outline: { snapshot } }: Moment, secret: string): string | undefined {
   if (snapshot.contains(secret)) return undefined;

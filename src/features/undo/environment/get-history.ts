@@ -2,14 +2,20 @@
 // Each state shows which secrets the environment had then, and so which change comes next.
 import { epochMs } from "../../../base/ids.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
-import { digestOf } from "../../../core/crypto/digest.ts";
-import type { HistoryEntry } from "../../../core/secrets/history-entry.ts";
 import type { Handler } from "../../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../../core/services/page-token.ts";
 import { authorOf } from "../../../core/services/secrets/author.ts";
 import type { Target } from "../../environments/api.ts";
+import { toChangeId } from "../secret-history.ts";
 import { describeDefinition, findDefinedFolder } from "./changed-definitions.ts";
-import { describeEdit, type Change, type Edit, type Step, type Item } from "./changed-items.ts";
+import {
+  describeEdit,
+  markRenames,
+  type Change,
+  type Edit,
+  type Step,
+  type Item,
+} from "./changed-items.ts";
 import { describeHidden, describeUnfollowed } from "./past-variables.ts";
 import { withTimeline } from "./requests.ts";
 import { present, type Moment, type Timeline } from "./timeline.ts";
@@ -20,10 +26,6 @@ type Page = ResponseOf<"GetEnvironmentHistory"> & { readonly rest: number | unde
 /** A page ends early after this many changes that do not match, or with this many items. */
 const maxSteps = 200;
 const maxItems = 2_000;
-
-export function toChangeId({ at, by }: Pick<HistoryEntry, "at" | "by">): string {
-  return digestOf(`${at} ${by}`).slice(0, 8);
-}
 
 export const getEnvironmentHistory: Handler<"GetEnvironmentHistory"> = async (call, request) => {
   const { name, folders, since, until, variable, who, changeId, nextToken } = request;
@@ -122,7 +124,8 @@ function describeStep(step: Step, at: number, { variable, who, changeId }: Reque
           : describeDefinition(step, edit, { folder, edited, only: variable });
       });
     if (items.length === 0) return [];
-    return { changeId: id, date: epochMs(at), ...author, items: dropImplied(items) };
+    const shown = markRenames(step, dropImplied(items));
+    return { changeId: id, date: epochMs(at), ...author, items: shown };
   });
 }
 

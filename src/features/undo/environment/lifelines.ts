@@ -95,6 +95,11 @@ export class Lifelines {
     return [...this.#purged.keys()];
   }
 
+  /** These are the secrets that exist, among the names that were looked up. */
+  get captured(): readonly Lifeline[] {
+    return [...this.#present.values()].flat();
+  }
+
   /** Oldest first. A purged secret is known only once `findPurged` has searched for it. */
   of(name: string): readonly Lifeline[] {
     const present = this.#present.get(name) ?? this.#capture(name);

@@ -5,8 +5,10 @@
 //
 // A deleted secret's value stays unreadable. If the caller could read it after a restore, the
 // server still decrypts it, to learn which variables and references there were. It shows no part.
+// A secret that a rename has deleted is readable, because its value lives on under the new name.
 import { assert } from "../../../base/assert.ts";
 import { policyAction } from "../../../contract/operations.ts";
+import { folderOf } from "../../../contract/references.ts";
 import { findVersionMark } from "../../../core/services/secrets/version-marks.ts";
 import { hasStoredValue } from "../../../core/secrets/owning-service.ts";
 import { currentLabel, type SecretRecord } from "../../../core/secrets/secret.ts";
@@ -15,6 +17,7 @@ import { isMet } from "../../../core/services/requirements.ts";
 import {
   findVersionId,
   isDescribable,
+  isSameContent,
   SourceCache,
   Sources,
   type Version,
@@ -38,6 +41,7 @@ export class PastAccess extends SourceCache {
   readonly #present: Sources;
   readonly #visibilities = new Map<Lifeline, Visibility>();
   readonly #ofCurrent = new Map<SecretRecord, Readability>();
+  readonly #renamed = new Map<Lifeline, boolean>();
   readonly #quoted = new Map<string, Record<"arn" | "versionId", string>>();
 
   constructor(call: OperationCall, lifelines: Lifelines, rights: Rights) {
@@ -109,7 +113,38 @@ export class PastAccess extends SourceCache {
     if (!isAllowed) return "denied";
     if (versionId !== undefined && !lifeline.isStored(versionId)) return "pruned";
     if (versionId !== undefined && !this.#canDecrypt(record, versionId)) return "undecryptable";
-    return record.deletion === undefined ? "readable" : "deleted";
+    return this.#livesOn(lifeline) ? "readable" : "deleted";
+  }
+
+  /** Whether the secret exists, or a batch has deleted it and moved its value to one that does. */
+  #livesOn(lifeline: Lifeline): boolean {
+    const { record, entries } = lifeline;
+    if (record.deletion === undefined) return true;
+    if (this.#renamed.has(lifeline)) return this.#renamed.get(lifeline) === true;
+    // This ends the search if two secrets have been renamed to each other.
+    this.#renamed.set(lifeline, false);
+    const { at, by } = entries.findLast(({ changes }) => changes.includes("deleted")) ?? {};
+    const isRenamed = this.#lifelines.captured.some((next) => {
+      const { name } = next.record;
+      const entry = next.entries.find((each) => each.at === at && each.by === by);
+      const isNew = entry?.changes.some((each) => each === "created" || each === "undeleted");
+      if (!isNew || folderOf(name) !== folderOf(record.name)) return false;
+      const moved = next.recordAt(Number(at));
+      return moved && this.judge(moved) === "readable" && this.#hasSameValue(record, moved);
+    });
+    this.#renamed.set(lifeline, isRenamed);
+    return isRenamed;
+  }
+
+  #hasSameValue(...records: readonly [SecretRecord, SecretRecord]): boolean {
+    const [one, other] = records.map((record) => {
+      const versionId = record.labels.get(currentLabel);
+      if (!versionId || !hasStoredValue(record) || !this.#canDecrypt(record, versionId)) {
+        return undefined;
+      }
+      return new Sources(this.#call, this).open(record, versionId).value;
+    });
+    return isSameContent(one, other);
   }
 
   /** One disabled key must not take the history of all other variables away. */

@@ -20,7 +20,7 @@ import {
   Sources,
 } from "../../environments/api.ts";
 import { hasValueChanged, findNested } from "./changed-items.ts";
-import { toChangeId } from "./get-history.ts";
+import { toChangeId } from "../secret-history.ts";
 import { findFolder, findPossiblyUsed } from "./past-variables.ts";
 import { present, type Moment, type Timeline } from "./timeline.ts";
 

@@ -29,6 +29,7 @@ const sentences: Readonly<Partial<Record<string, (facts: Facts) => string>>> = {
   rewritten: ({ name }) => `${name} written again unchanged`,
   rotated: ({ name }) => `${name} rotated`,
   removed: ({ name }) => `${name} removed`,
+  renamed: ({ name, item }) => `${item.renamedFrom} renamed to ${name}`,
   restored: (facts) => withValues(`${facts.name} restored`, facts),
   overridden: (facts) => withValues(`${facts.name} overridden`, facts),
   inherited: (facts) => withValues(`${facts.name} inherited again`, facts),
@@ -75,8 +76,11 @@ function formatValues({ before, after }: ChangedItem, arrow: string): string {
 
 export function describeItems(change: EnvironmentChange, { home, arrow }: Wording): string[] {
   const year = new Date(change.date ?? 0).getUTCFullYear();
-  return change.items.map((item) => {
-    const { variable: name = baseName(item), action = "", folder } = item;
+  const formerNames = new Set(change.items.flatMap(({ renamedFrom }) => renamedFrom ?? []));
+  return change.items.flatMap((item) => {
+    const { variable: name = baseName(item), folder, renamedFrom } = item;
+    const action = renamedFrom === undefined ? String(item.action) : "renamed";
+    if (action === "removed" && formerNames.has(name)) return [];
     const facts = { name, item, values: formatValues(item, arrow), year };
     const text = sentences[action]?.(facts) ?? `the ${action} of ${name} changed`;
     return folder === home ? text : `${text} in ${folder}`;

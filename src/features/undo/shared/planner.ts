@@ -1,25 +1,26 @@
-// Plans the undo of one change of an environment, or its return to an earlier time, for the command
-// line and the console. Both change only the environment's own folder. Nothing is written here.
+// The one planner for going back, behind `undo`, `restore`, `secret rollback` and the console. An
+// old value comes back as a new version. Nothing is written here.
 import { byName } from "../../../base/objects.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { definedFolder, parseDefinition } from "../../../contract/environment-definition.ts";
+import { plainTag } from "../../../contract/sensitive.ts";
 import type {
   EnvironmentChange,
-  GetPastEnvironmentResponse,
+  HistoryEntry,
   PurgedSecret,
-  RestoreObstacle,
 } from "../../../generated/public-contract.ts";
 import {
-  planPurged,
   planRestore,
+  planRollback,
   type ListedSecret,
   type RestoreItem,
-  type RestoreTarget,
-} from "./restore-plan.ts";
+  type ToTime,
+  type ToVersion,
+} from "./secret-plan.ts";
 import type { UndoSource } from "./values.ts";
 
-/** The secrets below the environment's folder, with the deleted ones and the definitions. */
-export interface FolderSource extends UndoSource {
+/** `secrets` includes the deleted secrets and the definitions. */
+export interface PlanSource extends UndoSource {
   readonly secrets: readonly ListedSecret[];
   readonly purged: readonly PurgedSecret[];
   /** Runs the work for each secret, a few at a time. */
@@ -29,63 +30,78 @@ export interface FolderSource extends UndoSource {
   ) => Promise<readonly Result[]>;
 }
 
+type Destination = ToTime | ToVersion;
+
 /** An undo brings back values and definitions, but no rotated password, and no tag but the mark. */
 const undoable =
   /^(?:added|changed|rewritten|removed|restored|overridden|inherited|followed|marked|mark_changed|.*defined|(?:include|uses|allow)_.*)$/;
 
-/**
- * Returns the secrets whose change can be undone, by their folders. The definition that a first
- * write has stored stays, because the readers of later variables need it.
- */
+/** Returns the secrets whose change can be undone, by their folders. */
 export function findUndoable({ items }: EnvironmentChange): ReadonlyMap<string, Set<string>> {
   const byFolder = new Map<string, Set<string>>();
   for (const { folder = "", secret = "", action = "" } of items) {
-    const isImplicit =
-      action === "defined" &&
-      items.some((each) => each.folder === folder && each.secret !== secret);
-    if (isImplicit || !undoable.test(action)) continue;
-    byFolder.set(folder, new Set(byFolder.get(folder)).add(secret));
+    if (undoable.test(action)) byFolder.set(folder, new Set(byFolder.get(folder)).add(secret));
   }
   return byFolder;
 }
 
-export function planUndo(
-  source: FolderSource,
-  { date = 0 }: EnvironmentChange,
-  { names, region }: { readonly names: ReadonlySet<string>; readonly region: string | undefined },
-): Promise<readonly RestoreItem[]> {
-  return planSecrets(source, names, { at: date - 1, undoneAt: date, region, deleteNew: true });
+export function isUndoable({ changes, tagKeys }: HistoryEntry): boolean {
+  const isOfValue = changes.some((each) => /^(?:created|value|labels|(?:un)?deleted)$/.test(each));
+  return (isOfValue || tagKeys.includes(plainTag)) && !changes.includes("rotated");
 }
 
-export function planEnvironmentRestore(
-  source: FolderSource,
-  { ownSecrets }: GetPastEnvironmentResponse,
-  target: RestoreTarget,
-): Promise<readonly RestoreItem[]> {
-  return planSecrets(source, new Set(ownSecrets), target);
+export function toJustBefore(change: Pick<EnvironmentChange, "changeId" | "date">): ToTime {
+  return { at: Number(change.date) - 1, deleteNew: true, changeId: change.changeId };
 }
 
-async function planSecrets(
-  source: FolderSource,
-  names: ReadonlySet<string>,
-  target: RestoreTarget,
+/**
+ * With `names`, the plan covers exactly those secrets, and fails for any that it must skip. Without
+ * them it covers the whole source, which may have secrets that are not the caller's to restore.
+ */
+export async function planGoingBack(
+  source: PlanSource,
+  destination: Destination,
+  names?: ReadonlySet<string>,
 ): Promise<readonly RestoreItem[]> {
-  const secrets = source.secrets.filter(({ name }) => names.has(name));
-  const planned = await source.forEach(secrets, async (secret) => {
-    const items = await planRestore(source, secret, target);
+  const isCovered = ({ name = "" }: { name?: string | undefined }) => names?.has(name) ?? true;
+  const planned = await source.forEach(source.secrets.filter(isCovered), async (secret) => {
+    if ("versionId" in destination) return planRollback(source, secret, destination);
+    const items = await planRestore(source, secret, destination);
+    const hasChanged = (secret.lastChangedDate ?? Infinity) > destination.at;
     return items.flatMap((item): readonly RestoreItem[] => {
-      if (!item.isSkipped) return [item];
-      // A prefix may hold secrets that are not ours to restore, but an environment must be whole.
-      return (secret.lastChangedDate ?? Infinity) > target.at
-        ? [{ ...item, action: "cannot" }]
-        : [];
+      if (!item.isSkipped || names === undefined) return [item];
+      return hasChanged ? [{ ...item, action: "cannot" }] : [];
     });
   });
-  const purged = source.purged.filter(({ name = "" }) => names.has(name));
-  const items = [...planned.flat(), ...planPurged(purged, target.at)].sort(byName);
-  const refusals = await Promise.all(items.map((item) => refuseDeclaration(source, item)));
+  const lost = "at" in destination ? planPurged(source.purged.filter(isCovered), destination) : [];
+  const all = [...planned.flat(), ...lost];
+  const items = all.filter((item) => !isFirstDefinition(item, all, destination));
+  const refusals = (await Promise.all(items.map((item) => refuseDeclaration(source, item)))).flat();
   // The values alone would not resolve without their declaration, so none is brought back.
-  return refusals.flat().length > 0 ? refusals.flat() : items;
+  const others = items.filter((item) => !refusals.some((each) => isInFolderOf(each, item)));
+  return [...others, ...refusals].sort(byName);
+}
+
+function isInFolderOf(definition: RestoreItem, { name }: RestoreItem): boolean {
+  const folder = definedFolder(definition.name);
+  return folder !== undefined && name.startsWith(folder);
+}
+
+/** The undo of a first write keeps its definition, which the readers of later variables need. */
+function isFirstDefinition(item: RestoreItem, all: readonly RestoreItem[], to: Destination) {
+  const isUndone = "at" in to && to.changeId !== undefined && item.action === "delete";
+  return isUndone && all.some((other) => other.name !== item.name && isInFolderOf(item, other));
+}
+
+/** Finds the secrets that existed at that time, and were deleted permanently since. */
+function planPurged(purged: readonly PurgedSecret[], { at }: ToTime): readonly RestoreItem[] {
+  return purged
+    .filter(({ createdDate = 0, deletedDate = 0 }) => createdDate <= at && at < deletedDate)
+    .map(({ name = "", deletedDate = 0 }) => ({
+      name,
+      action: "cannot",
+      detail: `deleted permanently (${new Date(deletedDate).toISOString()}); try ${quotedCommand("backup restore-secret")}`,
+    }));
 }
 
 /**
@@ -109,33 +125,4 @@ async function refuseDeclaration(
   const remedy = quotedCommand("env update", folder, { use });
   const detail = `it would let values refer to ${use.join(", ")} again; first run ${remedy}`;
   return [{ name, action: "cannot", detail }];
-}
-
-/** Says why the environment would still differ after its restore. */
-export function describeDifferences(
-  { gaps, obstacles }: GetPastEnvironmentResponse,
-  home: string,
-): string[] {
-  const unknown = gaps.map((gap) => `${gap} So ${home} may still differ.`);
-  return [...unknown, ...describeObstacles(obstacles, home)];
-}
-
-/** The secrets of one change share a sentence. */
-export function describeObstacles(obstacles: readonly RestoreObstacle[], home: string): string[] {
-  const start = `${home} would still differ from that time, because`;
-  const sentences = obstacles.map(
-    ({ secret, folder: environment, changeId, isKept, isRotated }) => {
-      if (secret === undefined) return `${start} a secret that you may not see has changed.`;
-      if (isRotated) return `${secret} has been rotated since, and stays as it is.`;
-      if (isKept) return `${start} of the newer ${secret}, unless that is deleted too.`;
-      if (changeId === undefined) return `${start} ${secret} has changed.`;
-      const same = obstacles.filter(
-        (each) => each.changeId === changeId && each.folder === environment,
-      );
-      const force = same.some(({ isChangedAgain }) => isChangedAgain);
-      const undo = quotedCommand("undo", changeId, { environment, force });
-      return `${start} of the change ${changeId} of ${same.map((each) => each.secret).join(", ")}. Someone who may change ${environment} can undo that for all who use it, with ${undo}.`;
-    },
-  );
-  return [...new Set(sentences)];
 }

@@ -1,8 +1,8 @@
-// Plans the return of secrets to an earlier time, for the command line and the console. An old
-// value comes back as a new version. Nothing is written here.
+// Plans the return of one secret to an earlier time or version. Only planner.ts calls this.
+import { regionOf, type SecretArn } from "../../../base/arn.ts";
 import type {
   ChangeSecretsRequest,
-  PurgedSecret,
+  PastState,
   SecretListEntry,
 } from "../../../generated/public-contract.ts";
 import { isLeased, leasedReason } from "../../../contract/skip-leased.ts";
@@ -19,13 +19,17 @@ type Written = Pick<Change, "tags" | "removeTagKeys"> & {
   versions: NonNullable<Change["versions"]>;
 };
 
-export interface RestoreTarget {
+export interface ToTime {
   readonly at: number;
-  /** The region that makes the changes. */
-  readonly region: string | undefined;
-  readonly deleteNew?: boolean;
-  /** The caller undoes only the change of this time, so undoing a later one is a hazard. */
-  readonly undoneAt?: number | undefined;
+  readonly deleteNew?: boolean | undefined;
+  /** The caller undoes only this change, which follows `at`. Undoing a later one is a hazard. */
+  readonly changeId?: string | undefined;
+}
+
+export interface ToVersion {
+  readonly versionId: string;
+  /** This is the secret's state at the time by which the caller has chosen the version. */
+  readonly stateAt?: PastState | undefined;
 }
 
 /** One line of a plan. Only `change` may hold a value. */
@@ -42,45 +46,56 @@ export interface RestoreItem {
   readonly isNewer?: true;
 }
 
-export type ListedSecret = SecretListEntry & { readonly name: string };
+export type ListedSecret = Partial<SecretListEntry> & { readonly name: string };
 
 const current = "AWSCURRENT";
+const asSecret = "as secret as it was";
 
-export async function planRestore(
+export function planRestore(
   source: UndoSource,
   secret: ListedSecret,
-  target: RestoreTarget,
+  target: ToTime,
 ): Promise<readonly RestoreItem[]> {
-  const { name, primaryRegion = target.region, owningService } = secret;
-  if (isLeased(secret)) return [{ name, action: "keep", detail: leasedReason }];
-  if (owningService !== undefined) {
-    return [{ name, action: "keep", detail: `managed by ${owningService}`, isSkipped: true }];
-  }
-  if (primaryRegion !== target.region) {
-    const detail = `a replica; restore it in ${primaryRegion}`;
-    return [{ name, action: "keep", detail, isSkipped: true }];
-  }
   return planSecret(source, secret, target).catch((error: unknown) => [
-    { name, action: "cannot", detail: source.problem(error) },
+    { name: secret.name, action: "cannot", detail: source.problem(error) },
   ]);
 }
 
-/** The secrets that existed at that time, and were deleted permanently since. */
-export function planPurged(purged: readonly PurgedSecret[], at: number): readonly RestoreItem[] {
-  return purged
-    .filter(({ createdDate = 0, deletedDate = 0 }) => createdDate <= at && at < deletedDate)
-    .map(({ name = "", deletedDate = 0 }) => ({
-      name,
-      action: "cannot",
-      detail: `deleted permanently (${new Date(deletedDate).toISOString()}); try ${quotedCommand("backup restore-secret")}`,
-    }));
+/** Returns why the secret is not the caller's to restore here. */
+function findExemption(secret: ListedSecret): RestoreItem | undefined {
+  const region = regionOf(secret.arn as SecretArn);
+  const { name, primaryRegion = region, owningService } = secret;
+  if (isLeased(secret)) return { name, action: "keep", detail: leasedReason };
+  if (owningService !== undefined) {
+    return { name, action: "keep", detail: `managed by ${owningService}`, isSkipped: true };
+  }
+  const detail = `a replica; restore it in ${primaryRegion}`;
+  return primaryRegion === region ? undefined : { name, action: "keep", detail, isSkipped: true };
+}
+
+export async function planRollback(
+  source: UndoSource,
+  secret: ListedSecret,
+  { versionId, stateAt }: ToVersion,
+): Promise<readonly RestoreItem[]> {
+  const { name, arn = name } = secret;
+  const expectedVersionId = labelsOf(secret.secretVersionsToStages).get(current) ?? "";
+  const stored = await source.value(arn, versionId);
+  const present = await source.value(arn, expectedVersionId);
+  const value = { ...stored, ...(stateAt && { plain: stateAt.plain }) };
+  const isSame = isSameValue(value, present);
+  const written = isSame ? toUnmarking(present.plain, value.plain) : toReturn(value, present);
+  if (written === undefined) return [];
+  const detail = isSame ? asSecret : `the value of version ${versionId}${estimateNote(stateAt)}`;
+  const change = { name, action: "update", expectedVersionId, ...written };
+  return [{ name, action: "restore", detail, change }];
 }
 
 export function unknown(reason: string): string {
   return `its state at that time is unknown, because ${reason}`;
 }
 
-export function estimateNote({ stateAt }: History): string {
+function estimateNote(stateAt: PastState | undefined): string {
   return stateAt?.isEstimate === true ? " (inferred from the dates of the versions)" : "";
 }
 
@@ -93,10 +108,15 @@ export function isRotated(
 async function planSecret(
   source: UndoSource,
   secret: ListedSecret,
-  options: RestoreTarget,
+  options: ToTime,
 ): Promise<readonly RestoreItem[]> {
   const { name, arn } = secret;
-  const past = await source.history(arn ?? name, options.at);
+  const { at, changeId } = options;
+  const exemption = findExemption(secret);
+  if (exemption && changeId === undefined) return [exemption];
+  const past = await source.history(arn ?? name, at);
+  if (changeId && !past.entries.some((entry) => entry.changeId === changeId)) return [];
+  if (exemption) return [exemption];
   const { existed, unknownReason } = past.stateAt ?? {};
   if (existed === true && (secret.lastRotatedDate ?? 0) > options.at) return planRotated(secret);
   if (unknownReason !== undefined) {
@@ -133,11 +153,7 @@ function missingValue(
     : { name, action: "keep", detail: "it had no value at that time", isSkipped: true };
 }
 
-function planNewer(
-  secret: ListedSecret,
-  options: RestoreTarget,
-  past: History,
-): readonly RestoreItem[] {
+function planNewer(secret: ListedSecret, options: ToTime, past: History): readonly RestoreItem[] {
   const { name, deletedDate, lastChangedDate } = secret;
   const detail = "it did not exist at that time";
   if (deletedDate !== undefined) return [];
@@ -158,8 +174,9 @@ function planNewer(
 function findLaterChange(
   name: string,
   { entries }: History,
-  { undoneAt = Infinity }: RestoreTarget,
+  { at, changeId }: ToTime,
 ): Hazard | undefined {
+  const undoneAt = changeId === undefined ? Infinity : at + 1;
   const isChangedAgain = entries.some(({ date = 0, changes, labels }) => {
     const movesValue = labels.some(({ label }) => label === current);
     return (
@@ -173,20 +190,26 @@ async function planReturn(
   source: UndoSource,
   secret: ListedSecret,
   past: History,
-  options: RestoreTarget,
+  options: ToTime,
 ): Promise<readonly RestoreItem[]> {
   const { name } = secret;
   const isDeleted = secret.deletedDate !== undefined;
   const { labels, ...value } = await valueAndLabels(source, secret, past);
-  const unmarking = value.versions.length === 0 && toUnmarking(secret, past, options.at);
+  const isMarkedSince = past.entries.some(
+    ({ date = 0, tagKeys }) => date > options.at && tagKeys.includes(plainTag),
+  );
+  const unmarking =
+    value.versions.length === 0 &&
+    isMarkedSince &&
+    toUnmarking(markIn(secret.tags), past.stateAt?.plain);
   const written = { ...value, ...unmarking };
   const changesValue = written.versions.length > 0 || labels.some(({ label }) => label === current);
   const implied = changesValue ? [current, "AWSPREVIOUS"] : [];
   const moved = labels.map(({ label }) => label).filter((label) => !implied.includes(label));
   const parts = Object.entries({
     "cancel the deletion": isDeleted,
-    [`value${estimateNote(past)}`]: changesValue,
-    "as secret as it was": Boolean(unmarking),
+    [`value${estimateNote(past.stateAt)}`]: changesValue,
+    [asSecret]: Boolean(unmarking),
     [`labels ${moved.join(", ")}`]: moved.length > 0,
   }).flatMap(([part, isNeeded]) => (isNeeded ? [part] : []));
   if (parts.length === 0) return [];
@@ -209,16 +232,10 @@ async function planReturn(
   return [{ name, action: "restore", detail: parts.join("; "), change, hazard: later }];
 }
 
-/**
- * Takes back a mark that was set since. One that was removed stays so: it may have been a mistake.
- */
-function toUnmarking({ tags }: ListedSecret, { entries, stateAt }: History, at: number) {
-  const [present, then] = [markIn(tags), stateAt?.plain];
-  const isChanged = entries.some(
-    ({ date = 0, tagKeys }) => date > at && tagKeys.includes(plainTag),
-  );
-  const isWider = present !== undefined && present !== then && then !== "true";
-  return isChanged && isWider && toMarkChange(present, then);
+/** Removes a later mark. A mark that was removed stays so, because it may have been a mistake. */
+function toUnmarking(present: string | undefined, earlier: string | undefined) {
+  const isWider = present !== undefined && present !== earlier && earlier !== "true";
+  return isWider ? toMarkChange(present, earlier) : undefined;
 }
 
 /** A deleted secret cannot be read, so its labels return to the old versions instead. */
@@ -244,7 +261,7 @@ async function valueAndLabels(source: UndoSource, secret: ListedSecret, past: Hi
 }
 
 /** Returns the fields of a change that bring a value back, as secret as it was. */
-export function toReturn(value: MarkedValue, present: MarkedValue, versionId?: string): Written {
+function toReturn(value: MarkedValue, present: MarkedValue, versionId?: string): Written {
   const { secretString, secretBinary, plain } = value;
   const versions = [{ secretString, secretBinary, versionId }];
   return { versions, ...toMarkChange(present.plain, plain) };
@@ -288,7 +305,7 @@ function leftOut(
       action: "cannot",
       detail: `the version that had the label ${label} is no longer stored`,
     }));
-  // A mark comes back with its value, and a later one is taken back.
+  // The plan already restores a mark with its value, and removes a mark that was added later.
   const later = entries
     .filter(({ date = 0 }) => date > at)
     .flatMap(({ changes, tagKeys, labels }) => {
