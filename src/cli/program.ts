@@ -5,6 +5,7 @@ import { Command, CommanderError, Option, type Help } from "commander";
 import { packageVersion } from "../base/package-folder.ts";
 import { hasColour, printEscaped, styled } from "../base/terminal.ts";
 import { CliCommand, group, subcommand } from "./core/command.ts";
+import { reasonOption } from "./core/input.ts";
 import { findFolderParameters } from "./core/folder-parameters.ts";
 import { exitCodes, reportUsage, UsageError } from "./core/errors.ts";
 import { formatOf, formats } from "./core/output.ts";
@@ -334,7 +335,10 @@ export async function buildProgram(isNeeded: (name: string) => boolean): Promise
     .option("--endpoint <host:port>", "the nodes to connect to; overrides HOLDFAST_ENDPOINT")
     .option("--token-file <file>", "read the token from a file; overrides HOLDFAST_TOKEN")
     .option("--ca-file <file>", "the CA certificates; overrides HOLDFAST_CA_FILE")
-    .option("--override-protection", "go on in spite of hazards to a protected environment")
+    .option(
+      "--override-protection",
+      "go on in spite of hazards to a protected environment; with --reason, also without its review",
+    )
     .addOption(new Option("--help-all").hideHelp())
     .on("option:help-all", () => {
       program.configureHelp(helpStyle).addHelpText("after", footer).help();
@@ -371,6 +375,10 @@ const helpStyle: Partial<Help> = {
 /** Commander does not pass its settings on to commands that were added with `addCommand`. */
 function configure(command: Command): void {
   command.commands.forEach(configure);
+  // --override-protection takes a reason on any command. A global option would hide the others.
+  if (command.commands.length === 0 && !command.options.some(({ long }) => long === "--reason")) {
+    command.addOption(reasonOption("").hideHelp());
+  }
   command.configureHelp(helpStyle).showSuggestionAfterError(false);
   // Only help is written this way, and it has no text from users.
   command.exitOverride().configureOutput({

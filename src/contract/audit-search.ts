@@ -202,7 +202,8 @@ export function isDryRun({ requestParameters }: Pick<SearchedEvent, "requestPara
 
 function describeOverride({ additionalEventData }: SearchedEvent): string {
   const overridden = additionalEventData?.["overriddenEnvironments"];
-  return Array.isArray(overridden) ? `overrode the protection of ${overridden.join(", ")}` : "";
+  const passed = additionalEventData?.["overrideReason"] === undefined ? "protection" : "review";
+  return Array.isArray(overridden) ? `overrode the ${passed} of ${overridden.join(", ")}` : "";
 }
 
 /** One line for a terminal, in printable ASCII. */

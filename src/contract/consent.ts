@@ -11,6 +11,8 @@ export interface Consent {
   readonly force: boolean;
   /** The caller accepts the hazards of protected environments. */
   readonly overrideProtection: boolean;
+  /** With `overrideProtection`, an owner passes a required review for this reason. */
+  readonly reason?: string | undefined;
 }
 
 export const noConsent: Consent = { force: false, overrideProtection: false };
@@ -35,6 +37,7 @@ export function findQuestion(found: readonly Hazard[], given: Consent): Question
   // Accepting an empty value, for example, must not turn off the server's check for breaks.
   const enforced = hazards.filter(({ code }) => hazardTable[code].isEnforced);
   const answer = {
+    ...given,
     force: given.force || enforced.some(({ isProtected }) => !isProtected),
     overrideProtection: given.overrideProtection || enforced.some(({ isProtected }) => isProtected),
   };
@@ -49,12 +52,18 @@ function chooseWord(hazards: readonly Hazard[]): string | undefined {
 }
 
 /** Returns the fields with which a write tells the server what the caller has accepted. */
-export function toRequestFields(method: string, { force, overrideProtection }: Consent): object {
+export function toRequestFields(method: string, consent: Consent): object {
+  const { force, overrideProtection, reason: overrideReason } = consent;
   const ownFields = method === "scheduleKeyDeletion" && force && { force };
-  return { ...ownFields, rejectBreaks: !force, overrideProtection };
+  return {
+    ...ownFields,
+    rejectBreaks: !force,
+    overrideProtection,
+    ...(overrideReason && { overrideReason }),
+  };
 }
 
-export function consentFor({ isProtected }: Hazard): keyof Consent {
+export function consentFor({ isProtected }: Hazard): "force" | "overrideProtection" {
   return isProtected ? "overrideProtection" : "force";
 }
 

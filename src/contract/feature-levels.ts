@@ -33,4 +33,6 @@ export const since = {
   syncRecords: 20,
   /** History entries which say that a whole value stopped being a setting. */
   markHistory: 20,
+  /** Environments that require a review, and the reason in the event of an override. */
+  requiredReview: 20,
 } as const;

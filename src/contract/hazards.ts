@@ -37,6 +37,12 @@ export const hazardTable = {
     "shop/prod/ is protected, and API_KEY would be removed.",
     "Check that its programs can cope with that.",
   ),
+  review_would_end: row(
+    { environment: "shop/prod/" },
+    ({ environment }) =>
+      `${environment} requires a review without an end, and would require none after that time.`,
+    "To keep the review, leave out --for.",
+  ),
   reader_locked_out: {
     ...row(
       {

@@ -102,6 +102,9 @@ export const serviceDefaults = {
 
 /** The actions that some request requires and that no operation has as its own. */
 export const furtherActions = [
+  "holdfast:EndReview",
+  "holdfast:OverrideReview",
+  "holdfast:RequireReview",
   "holdfast:SearchFolderAudit",
   "kms:ReEncryptTo",
   "lambda:InvokeFunction",
@@ -451,7 +454,7 @@ export const publicRows: {
     on: "arn",
     action: "holdfast:PutGrant",
     rate: "cluster",
-    audit: ["name", "isProtected", "dryRun"],
+    audit: ["name", "isProtected", "requiresReview", "reviewSeconds", "dryRun"],
     retry: "replayed",
     orActive: true,
   },

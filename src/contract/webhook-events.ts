@@ -25,6 +25,7 @@ const subscribable = {
   "change.decided": "Proposal Decided",
   "protection.ended": "Environment Protection Ended",
   "protection.overridden": "Environment Protection Overridden",
+  "protection.review_ended": "Required Review Ended",
   "key.deletion_scheduled": "Key Deletion Scheduled",
   "token.created": "Service Token Created",
   "sync.failing": "Sync Failing",

@@ -348,4 +348,50 @@ describeConsole("protected environments", (harness) => {
     await shown(page, "Protection turned on");
     await shown(page, "Protection turned off");
   });
+
+  it("freezes an environment, and turns the changes of its grid into proposals", async () => {
+    await createUnprotected("frost");
+    const token = await userWith("frida", "own", "frost/");
+    await harness.client.putGrant({ holder: "user/frida", level: "own", prefix: "frost-base/" });
+    const page = await harness.open("/secrets?folder=frost/", token);
+
+    await button(page, "Manage frost/prod/").click();
+    await page.getByRole("menuitem", { name: "Require review" }).click();
+    await dialogOf(page).getByLabel("For how long").fill("7d");
+    await checkAccessibility(page);
+    await confirm(page, "Require review");
+    await shown(page, /^Changes need approval until /);
+
+    await typeInto(page, "SPARE in prod", "y");
+    await review(page);
+    await page.getByLabel("Reason").fill("From the grid");
+    await confirm(page, "Propose 1 change");
+
+    const { proposals } = await harness.client.listProposals({});
+    assert.deepEqual(
+      proposals.map(({ reason }) => reason),
+      ["From the grid"],
+    );
+    assert.equal(await storedValue(harness, "frost/prod/SPARE"), "x");
+  });
+
+  it("proposes a change from a secret's own page if it needs a review", async () => {
+    await createUnprotected("rime");
+    await storeAll(harness.client, { "rime/prod/SPARE": "y" });
+    const request = { name: "rime/prod/", isProtected: true, requiresReview: true };
+    await harness.client.setEnvironmentProtection(request);
+    const token = await userWith("rita", "write", "rime/");
+    const page = await harness.open("/secret/rime/prod/SPARE?tab=history", token);
+
+    await page.getByRole("button", { name: /^Roll back/ }).click();
+    await button(page, "Preview").click();
+    await button(page, "Change 1 secret").click();
+    await page.getByLabel("Reason").fill("Back again");
+    await button(page, "Propose").click();
+    await shown(page, /^Proposed\./);
+
+    const { proposals } = await harness.client.listProposals({ prefix: "rime/" });
+    await harness.client.approveProposal({ proposalId: String(proposals[0]?.proposalId) });
+    assert.equal(await storedValue(harness, "rime/prod/SPARE"), "x");
+  });
 });

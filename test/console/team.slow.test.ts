@@ -19,8 +19,7 @@ import { until } from "../support/waiting.ts";
 
 const [connect = "", , , , proposal = "", review = ""] = blocksOf("start/teams.md", "sh");
 const [, auditor = ""] = blocksOf("guides/access-review.md", "sh");
-const [fourEyes = ""] = blocksOf("guides/required-reviews.md", "sh");
-const [policy = ""] = blocksOf("guides/required-reviews.md", "json");
+const [fourEyes = ""] = blocksOf("guides/required-reviews.md", "sh").join().split("\n");
 const [awsConfig = ""] = blocksOf("guides/console-sign-in.md", "ini");
 
 const setUp = `${connect.replace(/.* own .*\n/, "")}${auditor}
@@ -407,7 +406,6 @@ describeConsole(
       await change("devi", "first");
       await run("devi", "holdfast get -e prod MAPS_KEY", 1);
 
-      writeFileSync(join(folder, "reviewed.json"), policy);
       await run("admin", fourEyes);
       for (const person of ["dana", "lee"]) await logIn(person);
       assert.match(await run("lee", "holdfast set -e prod MAPS_KEY=alone", 1), /--propose/);

@@ -85,5 +85,6 @@ export function mergeEffects(all: readonly (BatchEffect | undefined)[]): BatchEf
       each.definition === "created" ? { ...each, problems: [], runProblems: [] } : each,
     );
   const stranded = effects.find(({ strandedLogins }) => strandedLogins !== undefined);
-  return { ...stranded, ...Object.fromEntries(counts), environments };
+  const reviewed = effects.find(({ requiredReview }) => requiredReview !== undefined);
+  return { ...reviewed, ...stranded, ...Object.fromEntries(counts), environments };
 }

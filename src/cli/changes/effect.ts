@@ -1,4 +1,6 @@
 // Shows the effect of a command's changes, offers shares, and asks for consent.
+import { adviseOnReview } from "../../contract/required-review.ts";
+import { CommandFailure } from "../core/errors.ts";
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
@@ -69,6 +71,7 @@ export async function consentTo(
   self: Command,
 ): Promise<Consent> {
   const { effect = { environments: [] }, warnings = [], hazards: own = [] } = plan;
+  requireEmergency(effect, self);
   const { lines, remarks } = describePlan(effect, plan);
   const show = (): void => {
     for (const line of lines.concat(plan.summary ?? [])) printErr(`${line}\n`);
@@ -110,6 +113,13 @@ function listOffers(effect: BatchEffect, { shares, unshareable }: Presentation):
 }
 
 /** In the result, `lines` has the command's own plan and then the changes that it does not list. */
+/** Throws what the server would, but before any question, and in a dry run too. */
+function requireEmergency({ requiredReview, mayOverrideReview }: BatchEffect, self: Command): void {
+  if (requiredReview === undefined || (mayOverrideReview && consentOfFlags(self).reason)) return;
+  const message = `${requiredReview} Nothing was changed`;
+  throw new CommandFailure("review_required", message, adviseOnReview(mayOverrideReview));
+}
+
 function describePlan(effect: BatchEffect, plan: Presentation) {
   const { changed, reviewed, shares = [], lines = [], protects = [] } = plan;
   const homes = effect.environments.flatMap(({ folders }) => folders.slice(-1));

@@ -5,13 +5,14 @@ import type { HoldfastClient } from "../../client/client.ts";
 import type { Hazard } from "../../contract/hazards.ts";
 import { splitIntoBatches, type Change } from "../core/batches.ts";
 import { UsageError } from "../core/errors.ts";
-import type { PlanOptions } from "../core/input.ts";
+import type { ProposeOptions } from "../core/input.ts";
+import { applyOrPropose } from "../environment/propose.ts";
 import { isoDate, showProgress, type Output } from "../core/output.ts";
 import { withShares } from "../../features/environments/shared/shares.ts";
 import { consentTo, effectJson } from "./effect.ts";
 import { checkChanges, type Checked } from "./check.ts";
 
-export interface ApplyPlanOptions extends PlanOptions {
+export interface ApplyPlanOptions extends ProposeOptions {
   readonly atomic?: true;
   /** No source with this prefix is offered for sharing. */
   readonly unshareable?: string | undefined;
@@ -30,6 +31,32 @@ export interface PlanItem {
   readonly hazard?: Hazard | undefined;
 }
 
+/** Like `applyPlan`, for a command that has --propose. */
+export function applyOrProposePlan(
+  client: HoldfastClient,
+  items: readonly PlanItem[],
+  options: ApplyPlanOptions,
+  self: Command,
+): Promise<Output> {
+  const plan = {
+    changes: items.flatMap(({ change }) => change ?? []),
+    hazards: items.flatMap(({ hazard }) => hazard ?? []),
+    lines: describeItems(items, options),
+    json: { DryRun: options.dryRun === true },
+  };
+  const apply = () => applyPlan(client, items, options, self);
+  const isFailure = items.some(({ action }) => action === "cannot");
+  return applyOrPropose(client, plan, { ...options, apply }, self).then((it) => ({
+    ...it,
+    isFailure,
+  }));
+}
+
+function describeItems(items: readonly PlanItem[], { at }: ApplyPlanOptions): readonly string[] {
+  const heading = at === undefined || items.length === 0 ? [] : [`Back to ${isoDate(at)}:`];
+  return [...heading, ...planLines(items)];
+}
+
 /** Warnings and errors of authorization come before the prompt, and before any change. */
 export async function applyPlan(
   client: HoldfastClient,
@@ -45,7 +72,6 @@ export async function applyPlan(
     );
   }
   const checked = await check(client, changes);
-  const at = items.length > 0 ? options.at : undefined;
   const isDryRun = options.dryRun === true;
   const prompts = !isDryRun && options.yes !== true && batches > 0;
   const warnings = [...(checked.warnings ?? []), ...items.map(({ warning }) => warning)];
@@ -56,7 +82,7 @@ export async function applyPlan(
       warnings,
       hazards: items.flatMap(({ hazard }) => hazard ?? []),
       changed: changes,
-      lines: [...(at === undefined ? [] : [`Back to ${isoDate(at)}:`]), ...planLines(items)],
+      lines: describeItems(items, options),
       summary: summary("Would change", changes, batches),
       mustConfirm: prompts,
       unshareable: options.unshareable,

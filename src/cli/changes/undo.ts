@@ -19,7 +19,7 @@ import { labelsOf } from "../../contract/version-labels.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
 import { isoDate, isStructured, printWarning, reply, type Output } from "../core/output.ts";
-import { applyPlan, type ApplyPlanOptions } from "./plan.ts";
+import { applyOrProposePlan, type ApplyPlanOptions } from "./plan.ts";
 import { forEachSecret, leasedFailure, readProblem, secretsUnder } from "./read-secrets.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -114,7 +114,7 @@ export async function rollback(
   const isRepeated = items.length > 0 && !isChosen && (await values.isRolledBack());
   const repetition = isRepeated ? hazard("rollback_repeated", { name }) : undefined;
   const plan = items.map((item) => ({ ...item, hazard: repetition }));
-  return applyPlan(client, plan, { ...options, yes: true }, self);
+  return applyOrProposePlan(client, plan, { ...options, yes: true }, self);
 }
 
 /** `holdfast undo --secret` takes an ID from the history of one secret. */
@@ -135,7 +135,7 @@ export async function undoOfSecret(
   if (!isUndoable(entry)) throw notUndoable();
   const destination = toJustBefore(entry);
   const items = await planGoingBack(toSource(client, secret), destination, new Set([name]));
-  const output = await applyPlan(client, items, { ...options, at: destination.at }, self);
+  const output = await applyOrProposePlan(client, items, { ...options, at: destination.at }, self);
   return { ...output, json: { ChangeId: changeId, ...output.json } };
 }
 
@@ -204,7 +204,7 @@ export async function restore(
   const items = await planGoingBack(source, options);
   warnOfNewer(items, self);
   await warnOfInherited(client, secrets, options, self);
-  const output = await applyPlan(client, items, options, self);
+  const output = await applyOrProposePlan(client, items, options, self);
   const json = { At: isoDate(options.at), ...output.json };
   return { ...output, json, isFailure: isPartial || output.isFailure === true };
 }

@@ -7,7 +7,13 @@ import type { ApplyPlanOptions } from "../changes/plan.ts";
 import type { RestoreOptions, RollbackOptions } from "../changes/undo.ts";
 import { command, secretArgument, failForMissing } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
-import { planOptions, environmentOption, forceOption } from "../core/input.ts";
+import {
+  planOptions,
+  environmentOption,
+  forceOption,
+  proposeOptions,
+  requireReason,
+} from "../core/input.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { pastTime, timeExamples, atOption } from "../core/time.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -120,7 +126,8 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
     )
     .requiredOption("--at <time>", timeExamples, pastTime)
     .option("--delete-new", "schedule the deletion of secrets that did not exist then")
-    .addOptions(batchOptions)
+    .addOptions([...proposeOptions, ...batchOptions])
+    .hook("preAction", requireReason)
     .details(
       "A rotated login keeps its password. Exits with 1 if something else cannot be brought back;\n" +
         "the rest is restored. With -e, that includes a change in an included folder.",
@@ -180,7 +187,8 @@ export const historyCommands = [
       ).conflicts("at"),
     )
     .option("--at <time>", `the value at a time, ${timeExamples}`, pastTime)
-    .addOptions([forceOption, ...planOptions])
+    .addOptions([forceOption, ...proposeOptions, ...planOptions])
+    .hook("preAction", requireReason)
     .details("A secret that is rotated needs --to. Its database keeps its present password.")
     .call(async (client, secretId: string, options: RollbackOptions, self: Command) => {
       const { rollback } = await import("../changes/undo.ts");

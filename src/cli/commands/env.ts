@@ -2,7 +2,7 @@
 // when one of them runs.
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { durationMs } from "../../base/time-text.ts";
-import { collect, command } from "../core/command.ts";
+import { collect, command, lifetimeOption } from "../core/command.ts";
 import {
   forceOption,
   noProtectOption,
@@ -69,6 +69,7 @@ export const commands = [
     "env update",
     "change the definition of an environment",
     "prod --include shared/prod/ --share",
+    "prod --require-review --for 7d",
   )
     .argument(...environmentArgument)
     .addOptions([...additions, shareOption])
@@ -82,6 +83,12 @@ export const commands = [
     )
     .option("--protect", "make the server reject every write that would stop it")
     .option("--no-protect", "end its protection")
+    .option(
+      "--require-review",
+      "let only an approved proposal change it, or what it includes and uses",
+    )
+    .addOption(lifetimeOption("with --require-review: only for this long, as in a release freeze"))
+    .option("--no-require-review", "end that; it stays protected")
     .addOptions([...proposeOptions, ...batchOptions])
     .hook("preAction", requireReason)
     .details("Including an environment also includes the folders that it includes at that time.")

@@ -140,7 +140,8 @@ export const commands = [
         "in the application's environments, previews and shared folders",
       ).conflicts("environment"),
     )
-    .addOptions([environmentOption, forceOption, ...planOptions])
+    .addOptions([environmentOption, forceOption, ...proposeOptions, ...planOptions])
+    .hook("preAction", requireReason)
     .details(
       "It reads the values of those environments, to find the references.\nA protected environment needs --override-protection.",
     )
@@ -185,8 +186,8 @@ export const commands = [
         "environment",
       ),
     )
-    .addOption(forceOption)
-    .addOptions(planOptions)
+    .addOptions([forceOption, ...proposeOptions, ...planOptions])
+    .hook("preAction", requireReason)
     .details(
       "It changes only the folder that -e names, so an inherited change needs its own folder.",
     )

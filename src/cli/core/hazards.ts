@@ -20,8 +20,12 @@ const flags = { force: "--force", overrideProtection: "--override-protection" };
 const maxListed = 20;
 
 export function consentOfFlags(self: Command): Consent {
-  const { force = false, overrideProtection = false } = self.optsWithGlobals<Partial<Consent>>();
-  return { force, overrideProtection };
+  const {
+    force = false,
+    overrideProtection = false,
+    reason,
+  } = self.optsWithGlobals<Partial<Consent>>();
+  return { force, overrideProtection, ...(overrideProtection && reason && { reason }) };
 }
 
 /** Call it before anything is changed, in a dry run too. Throws unless the caller accepts. */

@@ -161,13 +161,14 @@ export function reasonOption(description: string): Option {
 /** A command that has them also needs the hook `requireReason`. */
 export const proposeOptions = [
   new Option("--propose", "change nothing until another person approves").conflicts("force"),
-  reasonOption("with --propose: why, for the reviewer"),
+  reasonOption("why, with --propose or --override-protection"),
 ];
 
 export function requireReason(self: Command): void {
   const { propose, reason, dryRun } = self.opts<ProposeOptions>();
   if (propose && !(reason ?? dryRun)) throw new UsageError("--propose needs --reason TEXT");
-  if (!propose && reason) throw new UsageError("--reason goes with --propose");
+  if (propose || !reason || self.optsWithGlobals()["overrideProtection"]) return;
+  throw new UsageError("--reason goes with --propose or --override-protection");
 }
 
 /** Shows the plan on standard error. Throws `UsageError` unless the operator agrees. */

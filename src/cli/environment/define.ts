@@ -49,6 +49,8 @@ export type DefineOptions = ProposeOptions & {
   readonly like?: string;
   readonly offline?: string;
   readonly protect?: boolean;
+  readonly requireReview?: boolean;
+  readonly for?: number;
 } & Readonly<Partial<Record<Flag | `remove${Capitalize<Flag>}`, readonly string[]>>>;
 
 const fields = ["include", "uses", "allow"] as const;
@@ -95,18 +97,25 @@ async function createLike(
 export async function update(name: string, options: DefineOptions, self: Command): Promise<Output> {
   const added = await named(options.include, options.use, options.allow);
   const removed = await named(options.removeInclude, options.removeUse, options.removeAllow);
-  const { offline, protect } = options;
+  const { offline, protect, requireReview } = options;
+  if (options.for !== undefined && !requireReview) {
+    throw new UsageError("--for goes with --require-review");
+  }
   const entries = fields.flatMap((field) => [...added[field], ...removed[field]]);
   const changesDefinition = entries.length > 0 || offline !== undefined || options.share === true;
-  if (protect !== undefined) {
+  if ((protect ?? requireReview) !== undefined) {
+    const flags =
+      protect === undefined
+        ? "--require-review and --no-require-review"
+        : "--protect and --no-protect";
     // Protection needs other rights than a definition, so one of the two could fail alone.
-    if (options.propose) throw new UsageError("--protect and --no-protect cannot be proposed");
+    if (options.propose) throw new UsageError(`${flags} cannot be proposed`);
     if (changesDefinition) {
-      throw new UsageError("--protect and --no-protect need a command of their own");
+      throw new UsageError(`${flags} need a command of their own`);
     }
     const environment = await definable(name, "required");
     using protectable = await openEnvironment(environment, "write", self, "manage");
-    return await setProtection(protectable, { isProtected: protect, dryRun: options.dryRun });
+    return await setProtection(protectable, options, self);
   }
   if (!changesDefinition) {
     throw new UsageError("Expected a change, such as --include FOLDER or --use SECRET");

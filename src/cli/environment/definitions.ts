@@ -1,4 +1,5 @@
 // Finds the definitions of environments: `env list`, `env show`, and what other commands need.
+import { endlessReview, requiresReview } from "../../contract/required-review.ts";
 import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -31,6 +32,15 @@ export function viewOf(folder: string, definition: Definition): Record<string, u
   return { Folder: folder, Include: include, Uses: uses, Allow: allow, Offline: offline };
 }
 
+/** An environment without a review has neither field, and a review without an end has no date. */
+export function describeReview(
+  folder: { readonly reviewEndDate?: number | undefined } | undefined,
+): object {
+  const until = folder?.reviewEndDate ?? endlessReview;
+  const end = until !== endlessReview && { ReviewEnds: isoDate(until) };
+  return requiresReview(folder) ? { RequiresReview: true, ...end } : {};
+}
+
 export async function list(
   client: HoldfastClient,
   typed: string | undefined,
@@ -42,14 +52,26 @@ export async function list(
   if (found.size === 0 && typed !== undefined) {
     await (await import("../guesses/names.ts")).warnIfMistyped(client, typed, self);
   }
-  const Environments = Array.from(found, ([folder, { definition, isProtected, lastReadDate }]) => ({
-    ...viewOf(folder, definition),
-    Protected: isProtected,
-    LastRead: lastReadDate === undefined ? undefined : isoDate(lastReadDate).slice(0, 10),
-  }));
+  const Environments = Array.from(
+    found,
+    ([folder, { definition, isProtected, lastReadDate, ...rest }]) => ({
+      ...viewOf(folder, definition),
+      Protected: isProtected,
+      ...describeReview(rest),
+      LastRead: lastReadDate === undefined ? undefined : isoDate(lastReadDate).slice(0, 10),
+    }),
+  );
   return {
     json: { Environments },
-    columns: ["Environments", "Folder", "Include", "Uses", "Protected", "LastRead"],
+    columns: [
+      "Environments",
+      "Folder",
+      "Include",
+      "Uses",
+      "Protected",
+      "LastRead",
+      "RequiresReview",
+    ],
   };
 }
 
@@ -59,5 +81,12 @@ export async function show(name: string, self: Command): Promise<Output> {
   const others = await unlessDenied(fetchDefinitions(client, { source: home }));
   const Protected = session.folders.at(-1)?.isProtected === true;
   const IncludedBy = others && [...others.keys()];
-  return { json: { ...viewOf(home, definition), Protected, IncludedBy } };
+  return {
+    json: {
+      ...viewOf(home, definition),
+      Protected,
+      ...describeReview(session.folders.at(-1)),
+      IncludedBy,
+    },
+  };
 }

@@ -2,6 +2,9 @@
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
+import type { Hazard } from "../../contract/hazards.ts";
+import { emptyDefinition } from "../../features/environments/shared/read-definitions.ts";
+import { toProposal } from "../../features/proposals/shared/to-proposal.ts";
 import { plainTag } from "../../contract/sensitive.ts";
 import type { BatchEffect, CreateProposalResponse } from "../../generated/public-contract.ts";
 import { splitIntoBatches, type Change } from "../core/batches.ts";
@@ -20,10 +23,37 @@ interface Planned {
   readonly effect: BatchEffect | undefined;
   readonly lines: readonly string[];
   readonly json: object;
+  readonly hazards?: readonly Hazard[];
+}
+
+type Target = Pick<Session, "client" | "home" | "environment" | "definition" | "folders">;
+
+/**
+ * Runs `apply`, unless the caller asks for a proposal, or accepts the offer of one after the server
+ * has rejected the changes. It serves the commands whose changes need no second plan.
+ */
+export async function applyOrPropose(
+  client: Target["client"],
+  plan: Omit<Planned, "effect">,
+  { apply, ...options }: EnvironmentOptions & { readonly apply: () => Promise<Output> },
+  self: Command,
+): Promise<Output> {
+  const { folder: home, changes } = toProposal(plan.changes);
+  if (changes.length === 0) return apply();
+  const environment = { name: home, folders: [home] };
+  const target = { client, home, environment, definition: emptyDefinition, folders: [] };
+  let offer = {};
+  try {
+    if (!options.propose) return await apply();
+  } catch (error) {
+    offer = await offerProposal(error, target, changes, self);
+  }
+  const { effect } = await sendProposal(target, changes, { dryRun: true, withEffect: true });
+  return propose(target, { ...plan, changes, effect }, { ...options, ...offer }, self);
 }
 
 export async function propose(
-  session: Session,
+  session: Target,
   plan: Planned,
   options: EnvironmentOptions,
   self: Command,
@@ -51,7 +81,7 @@ export async function propose(
 }
 
 export async function sendProposal(
-  session: Session,
+  session: Target,
   changes: readonly Change[],
   request: Pick<EnvironmentOptions, "dryRun" | "reason"> & { readonly withEffect?: true },
 ): Promise<CreateProposalResponse> {
@@ -89,30 +119,36 @@ export function rethrowExplained(error: unknown): never {
   throw error;
 }
 
-/** Rethrows `error`, unless it is a denial after which a person can be offered a proposal. */
+/** Rethrows `error`, unless it is a rejection after which a person can be offered a proposal. */
 export async function requireOffer(
   error: unknown,
-  session: Session,
+  session: Target,
   changes: readonly Change[],
   self: Command,
 ): Promise<void> {
   const hasFlag = self.options.some(({ long }) => long === "--propose");
-  if (!isCallError(error) || error.code !== "access_denied" || !hasFlag) throw error;
+  if (!(isCallError(error) || error instanceof CommandFailure) || !hasFlag) throw error;
+  if (error.code !== "access_denied" && error.code !== "review_required") throw error;
   if (consentOfFlags(self).force || !(await couldPropose(session, changes))) throw error;
-  firstRemedies.set(error, "To have the change reviewed, add --propose --reason TEXT.");
+  if (error.code === "access_denied") {
+    firstRemedies.set(error, "To have the change reviewed, add --propose --reason TEXT.");
+  }
   if (!mayPrompt(self)) throw error;
 }
 
 /** Returns the options with which to propose the denied changes instead, or rethrows `error`. */
 export async function offerProposal(
   error: unknown,
-  session: Session,
+  session: Target,
   changes: readonly Change[],
   self: Command,
 ): Promise<{ readonly propose: true; readonly reason: string }> {
   await requireOffer(error, session, changes, self);
   const label = oneLine(labelOf(session.environment));
-  printErr(`You may not make this change in ${label}, but you can propose it for review.\n`);
+  const alone = (error as CommandFailure).code === "review_required" ? " alone" : "";
+  printErr(
+    `You may not make this change in ${label}${alone}, but you can propose it for review.\n`,
+  );
   for (;;) {
     const reason = await promptForLine("Reason for the reviewer (leave empty to cancel): ");
     if (reason === "") throw error;
@@ -121,7 +157,7 @@ export async function offerProposal(
   }
 }
 
-async function couldPropose(session: Session, changes: readonly Change[]): Promise<boolean> {
+async function couldPropose(session: Target, changes: readonly Change[]): Promise<boolean> {
   try {
     // Checks first, because a denied call is audited and could raise an alarm.
     const checks = [{ action: "secretsmanager:DescribeSecret", resource: changes[0]?.name ?? "" }];

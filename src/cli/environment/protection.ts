@@ -1,36 +1,55 @@
-// Turns the protection of an environment on and off, for `env update`.
+// Turns the protection and the review of an environment on and off, for `env update`.
+import type { Command } from "commander";
+import { hazard } from "../../contract/hazards.ts";
+import { describeReviewed, endlessReview, requiresReview } from "../../contract/required-review.ts";
 import { emptyDefinition } from "../../features/environments/shared/read-definitions.ts";
+import { UsageError } from "../core/errors.ts";
+import { passHazards } from "../core/hazards.ts";
 import type { Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
-import { viewOf } from "./definitions.ts";
+import type { DefineOptions } from "./define.ts";
+import { describeReview, viewOf } from "./definitions.ts";
 import type { Session } from "./session.ts";
 
-interface Request {
-  readonly isProtected: boolean;
-  readonly dryRun?: true | undefined;
-}
-
-export async function setProtection(session: Session, request: Request): Promise<Output> {
+export async function setProtection(
+  session: Session,
+  { protect, requireReview, for: reviewSeconds, dryRun }: DefineOptions,
+  self: Command,
+): Promise<Output> {
   const { client, home, environment, definition = emptyDefinition } = session;
-  const { isProtected, dryRun = false } = request;
-  await client.setEnvironmentProtection({ name: home, ...request });
-  const wasProtected = session.folders.at(-1)?.isProtected === true;
+  if (requireReview && protect === false) throw new UsageError("A review implies protection");
+  const before = session.folders.at(-1);
+  const wasProtected = before?.isProtected === true;
+  const wasUntil = requiresReview(before) ? before?.reviewEndDate : undefined;
+  if (reviewSeconds && wasUntil === endlessReview) {
+    await passHazards([hazard("review_would_end", { environment: home, isProtected: true })], self);
+  }
+  const isProtected = protect ?? (requireReview === true || wasProtected);
+  const request = { name: home, isProtected, requiresReview: requireReview, reviewSeconds, dryRun };
+  const { reviewEndDate: until } = await client.setEnvironmentProtection(request);
   const label = labelOf(environment);
   const json = {
     ...viewOf(home, definition),
     Protected: isProtected,
-    DryRun: dryRun,
-    Changed: isProtected !== wasProtected,
+    ...describeReview({ reviewEndDate: until }),
+    DryRun: dryRun === true,
+    Changed: isProtected !== wasProtected || until !== wasUntil,
   };
-  if (!json.Changed) {
-    return { json, text: `${label} is ${isProtected ? "already" : "not"} protected.` };
-  }
-  return { json, text: describeChange(label, request) };
+  if (requireReview === undefined) return { json, text: describeProtection(label, json) };
+  const state =
+    until === undefined
+      ? `${label} requires no review.${isProtected ? " It stays protected." : ""}`
+      : `${describeReviewed({ environment: label, until })} Another person must approve each change of it, and of what it includes or uses.`;
+  return { json, text: dryRun ? `Without --dry-run: ${state}` : state };
 }
 
-function describeChange(label: string, { isProtected, dryRun }: Request): string {
-  if (dryRun) return `Would ${isProtected ? "protect" : "end the protection of"} ${label}.`;
-  return isProtected
+function describeProtection(
+  label: string,
+  { Protected, DryRun, Changed }: Record<"Protected" | "DryRun" | "Changed", boolean>,
+): string {
+  if (!Changed) return `${label} is ${Protected ? "already" : "not"} protected.`;
+  if (DryRun) return `Would ${Protected ? "protect" : "end the protection of"} ${label}.`;
+  return Protected
     ? `Protected ${label}. The server rejects a write that would remove a variable, or make it unreadable.`
     : `${label} is no longer protected.`;
 }

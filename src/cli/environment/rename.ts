@@ -20,6 +20,7 @@ import type { Output } from "../core/output.ts";
 import { hazard } from "../../contract/hazards.ts";
 import { environmentOf, findFolderProject, type Environment } from "../run/project.ts";
 import { listsAround } from "./plain-lists.ts";
+import { applyOrPropose } from "./propose.ts";
 import { openEnvironment } from "./regions.ts";
 import { warnOfOverrides } from "./save.ts";
 import { Session, type EnvironmentOptions } from "./session.ts";
@@ -38,7 +39,7 @@ export async function renameVariable(
   options: RenameOptions,
   self: Command,
 ): Promise<Output> {
-  const { all, dryRun = false, yes = false } = options;
+  const { all } = options;
   if (![rename.from, rename.to].every(isVariableName) || rename.from === rename.to) {
     const expected = "Expected two different names of variables, such as DB_HOST PGHOST";
     throw new UsageError(mayMeanApplications(rename) ? `${expected}. ${moveAdvice}` : expected);
@@ -52,7 +53,20 @@ export async function renameVariable(
   using first = await openEnvironment(environment, "write", self);
   const { client } = first;
   const sessions = project ? await openApplication(first, project, self) : [first];
-  const { changes, warnings, hazards, wanted } = await planIn(first, sessions, rename);
+  const plan = await planIn(first, sessions, rename);
+  const proposed = { ...plan, lines: planLines(rowsOf(plan.wanted, rename)), json: {} };
+  const apply = () => applyRename({ first, sessions }, { ...plan, ...rename }, options, self);
+  return await applyOrPropose(client, proposed, { ...options, apply }, self);
+}
+
+async function applyRename(
+  { first, sessions }: { readonly first: Session; readonly sessions: readonly Session[] },
+  { changes, warnings, hazards, wanted, ...rename }: RenamePlan & Rename,
+  options: RenameOptions,
+  self: Command,
+): Promise<Output> {
+  const { dryRun = false, yes = false } = options;
+  const { client } = first;
   const around = (await Promise.all(sessions.map(listsAround))).flat();
   const lists = [...new Map(around.map((list) => [list.join(), list])).values()];
   const checked = await checkChanges(client, changes, { lists });

@@ -92,7 +92,7 @@ function shownChange(
       value !== undefined &&
       (origin !== undefined || typeof value !== "string" || !looksLikeSetting(name, value));
     const isMasked = !showValues && !isDefinition && [before, after].some(isSecret);
-    const isKept = action === "update" && after === undefined;
+    const isKept = action !== "delete" && after === undefined;
     const values = Object.entries({ [isKept ? "=" : "-"]: before, "+": after }).flatMap(
       ([sign, value]) =>
         value === undefined ? [] : `  ${sign} ${isMasked ? "*****" : spelled(value)}`,

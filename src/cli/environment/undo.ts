@@ -5,7 +5,7 @@ import { checkAll } from "../../contract/permissions.ts";
 import { describeDifferences } from "../../features/undo/shared/obstacle-text.ts";
 import { findUndoable, planGoingBack, toJustBefore } from "../../features/undo/shared/planner.ts";
 import type { ChangedItem, EnvironmentChange } from "../../generated/public-contract.ts";
-import { applyPlan, type ApplyPlanOptions } from "../changes/plan.ts";
+import { applyOrProposePlan, type ApplyPlanOptions } from "../changes/plan.ts";
 import { notUndoable, openFolder, warnOfNewer, type RestoreOptions } from "../changes/undo.ts";
 import { CommandFailure } from "../core/errors.ts";
 import { isoDate, printWarning, type Output } from "../core/output.ts";
@@ -46,7 +46,7 @@ export async function undo(
     .map((environment) => quotedCommand("undo", changeId, ...variables, { environment }))
     .join(" and ");
   if (names === undefined) throw nothingToUndo(home, others);
-  await requireWritable(session, [...names]);
+  if (!options.propose) await requireWritable(session, [...names]);
   const destination = toJustBefore(change);
   const items = await planGoingBack(await openFolder(client, home), destination, names);
   if (others !== "") {
@@ -54,7 +54,7 @@ export async function undo(
   }
   const isPartial = session.partial.has(home);
   if (isPartial) printWarning(`You may not see all secrets of ${home}, so a part may stay.`, self);
-  const output = await applyPlan(client, items, { ...options, at: destination.at }, self);
+  const output = await applyOrProposePlan(client, items, { ...options, at: destination.at }, self);
   return {
     ...output,
     json: { ChangeId: changeId, ...output.json },
@@ -87,11 +87,10 @@ function narrow(change: EnvironmentChange, variables: readonly string[]): Enviro
 async function requireWritable({ client, home }: Session, names: readonly string[]): Promise<void> {
   const checks = names.map((resource) => ({ action: "holdfast:PutSecretValue", resource }));
   if (names.length === 0 || (await checkAll(client, checks)).includes(true)) return;
-  const propose = quotedCommand("set", "NAME", { environment: home, propose: true });
   throw new CommandFailure(
     "change_not_undoable",
     `Nothing was changed: you may not change ${home}`,
-    `Ask someone who may to run this command, or propose the earlier value with ${propose}.`,
+    "Ask someone who may to run this command, or add --propose --reason TEXT.",
   );
 }
 
@@ -118,7 +117,7 @@ export async function restoreEnvironment(
     const hint = `Run ${quotedCommand("env list")} to see the environments.`;
     throw new CommandFailure("secret_not_found", `${labelOf(environment)} has no secrets`, hint);
   }
-  await requireWritable(session, past.ownSecrets);
+  if (!options.propose) await requireWritable(session, past.ownSecrets);
   const items = await planGoingBack(
     await openFolder(client, home),
     options,
@@ -127,7 +126,7 @@ export async function restoreEnvironment(
   warnOfNewer(items, self);
   const Differences = describeDifferences(past, home);
   for (const each of Differences) printWarning(each, self);
-  const output = await applyPlan(client, items, options, self);
+  const output = await applyOrProposePlan(client, items, options, self);
   // A rotation is no mistake, and the password from before it would not work any more.
   const stillDiffers = past.gaps.length > 0 || past.obstacles.some(({ isRotated }) => !isRotated);
   return {

@@ -30,6 +30,8 @@ const changeNames: Readonly<Record<string, string>> = {
   undeleted: "Restored",
   protected: "Protection turned on",
   unprotected: "Protection turned off",
+  reviewed: "Review required",
+  unreviewed: "Review ended or shortened",
   unmarked: "Setting mark removed",
 };
 

@@ -6,11 +6,13 @@ import { Dialog } from "../ui/dialog.tsx";
 import { noConsent, type Question } from "../ui/consent.ts";
 import { useBatchEffect } from "./effect.tsx";
 import { HazardAlert } from "./hazards.tsx";
+import { ReviewDialog } from "./review-dialog.tsx";
 
 const labels = { title: "This change can do harm", action: "Go on anyway" };
 
 export function ConsentDialog({ question }: { readonly question: Question }): ReactNode {
   const { subject } = question;
+  if ("unreviewed" in subject) return <ReviewDialog {...question} {...subject} />;
   return "effect" in subject ? (
     <EffectDialog {...question} {...subject} />
   ) : (

@@ -1,4 +1,5 @@
 // What the grid needs before it reads a value: its folders, their secrets and the user's rights.
+import { requiresReview } from "../../contract/required-review.ts";
 import { isUsualEnvironment } from "../../features/environments/shared/stages.ts";
 import { foldersIn, secretIn, type LoadedFolder } from "../../features/environments/shared/load.ts";
 import type { FolderSecret } from "../../features/environments/shared/variables.ts";
@@ -14,7 +15,7 @@ export interface Column extends LoadedFolder {
   readonly used: readonly FolderSecret[];
   /** Set if all of its secrets are replicas. A variable added here would never get there. */
   readonly primaryRegion: string | undefined;
-  /** For a secret that no policy singles out. `propose` holds only without `write`. */
+  /** For a secret that no policy singles out. With `write`, only a review gives `propose`. */
   readonly may: Readonly<
     Record<"read" | "write" | "delete" | "tag" | "annotate" | "propose", boolean>
   >;
@@ -62,7 +63,8 @@ async function columnOf(prefix: string, region: string): Promise<Column | undefi
   const primaryRegion = isCopy ? secrets[0]?.primaryRegion : undefined;
   const [write = false, remove = false, tag = false, describe, untag, update] =
     primaryRegion === undefined ? changes : [];
-  const propose = describe === true && !write && (await can("CreateProposal"));
+  const propose =
+    describe === true && (!write || requiresReview(folder)) && (await can("CreateProposal"));
   const annotate = [tag, untag, update].every(Boolean);
   const may = { read: mayRead, write, delete: remove, tag, annotate, propose };
   const some = isPartial && !write && !isCopy ? secrets.map(({ name }) => name) : [];

@@ -1,4 +1,5 @@
 // The grid's controls for environments: a menu and the previews in a column's head, and adding one.
+import { requiresReview } from "../../contract/required-review.ts";
 import Button from "@cloudscape-design/components/button";
 import ButtonDropdown from "@cloudscape-design/components/button-dropdown";
 import { lazy, Suspense, useState, type ReactNode } from "react";
@@ -23,6 +24,9 @@ const DefineDialog = lazy(async () => ({
 }));
 const DeleteDialog = lazy(async () => ({
   default: (await import("./definition-dialogs.tsx")).DeleteDialog,
+}));
+const ReviewSwitch = lazy(async () => ({
+  default: (await import("./review-switch.tsx")).ReviewSwitch,
 }));
 const ProtectionDialog = lazy(async () => ({
   default: (await import("./protection-dialog.tsx")).ProtectionDialog,
@@ -225,6 +229,7 @@ export function ColumnHead(props: HeadProps & { readonly heading: ReactNode }): 
       <Suspense>
         {FolderDialog && <FolderDialog prefix={prefix} onClose={onClose} />}
         {open?.id === "define" && <DefineDialog {...shared} target={open.side} />}
+        {open?.id === "review" && <ReviewSwitch column={open.side} onClose={onClose} />}
         {open?.id === "protect" && <ProtectionDialog column={open.side} onClose={onClose} />}
         {open?.id === "preview" && (
           <DefineDialog {...shared} target={managed.folder ?? ""} base={prefix} />
@@ -235,9 +240,18 @@ export function ColumnHead(props: HeadProps & { readonly heading: ReactNode }): 
   );
 }
 
+function listSafeguards(side: HeadProps["side"]) {
+  const isReviewed = requiresReview(side);
+  const whileReviewed = { disabled: isReviewed, disabledReason: "It requires a review." };
+  return [
+    { id: "protect", text: side.isProtected ? "Stop protecting" : "Protect", ...whileReviewed },
+    { id: "review", text: isReviewed ? "Stop requiring review" : "Require review" },
+  ];
+}
+
 function Menu(props: HeadProps & { readonly onOpen: (id: string) => void }): ReactNode {
   const { managed, side, syncs, mayListSyncs, onOpen } = props;
-  const { prefix, may, edits, isProtected, primaryRegion } = side;
+  const { prefix, may, edits, primaryRegion } = side;
   const isOptional = prefix in managed.optional;
   // A developer may have the right to write only where the other previews are.
   const [sibling = prefix] = listedBelow(managed, prefix);
@@ -265,11 +279,7 @@ function Menu(props: HeadProps & { readonly onOpen: (id: string) => void }): Rea
       },
     hasAudit && { id: "audit", text: "Who read it" },
     may.write && { id: "define", text: "Includes and offline use" },
-    mayProtect &&
-      primaryRegion === undefined && {
-        id: "protect",
-        text: isProtected ? "Stop protecting" : "Protect",
-      },
+    ...(mayProtect && primaryRegion === undefined ? listSafeguards(side) : [mayProtect && false]),
     isBase && may.read && mayAdd && { id: "preview", text: "Add a preview" },
     isOptional && { id: "hide", text: "Hide this column", ...ifSaved },
     may.delete && { id: "delete", text: "Delete environment", ...ifSaved },

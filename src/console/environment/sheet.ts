@@ -77,7 +77,7 @@ export function maySave({ may, own, variables }: Side, name: string): boolean {
 /** Whether its edits need another person's approval. They are never split. */
 export function isProposed(side: Side): boolean {
   const needsReview = ([name, { value }]: [string, Edit]): boolean =>
-    !maySave(side, name) || (value === undefined && !side.may.delete);
+    side.may.write || !maySave(side, name) || (value === undefined && !side.may.delete);
   return side.may.propose && [...side.edits].some(needsReview);
 }
 

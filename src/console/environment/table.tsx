@@ -1,4 +1,6 @@
 // The grid itself. It is a plain table, because a thousand cells of Cloudscape's would lag.
+import { endlessReview, requiresReview } from "../../contract/required-review.ts";
+import { formatTime } from "../ui/time.tsx";
 import Icon from "@cloudscape-design/components/icon";
 import { useDeferredValue, type ReactNode } from "react";
 import { doubtfulFolders } from "../../features/environments/shared/results.ts";
@@ -115,7 +117,9 @@ function Heading({ side, folder }: { readonly side: Side; readonly folder: strin
         </div>
       )}
       {note !== undefined && <div className="note">{note}</div>}
-      {may.propose && <div className="note">Changes need approval</div>}
+      {(may.propose || requiresReview(side)) && (
+        <div className="note">Changes need approval{describeEnd(side)}</div>
+      )}
       {side.included
         .filter((each) => each.isPartial)
         .map((each) => (
@@ -134,4 +138,9 @@ function Heading({ side, folder }: { readonly side: Side; readonly folder: strin
       )}
     </>
   );
+}
+
+function describeEnd(side: Side): string {
+  const until = side.reviewEndDate ?? endlessReview;
+  return requiresReview(side) && until !== endlessReview ? ` until ${formatTime(until)}` : "";
 }

@@ -1,6 +1,7 @@
 // What a user has accepted for one write of secrets, and the questions that wait for an answer.
 import type * as contract from "../../contract/consent.ts";
 import type { Hazard } from "../../contract/hazards.ts";
+import type { Change } from "../../features/environments/shared/read-definitions.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { createStore } from "./store.ts";
 
@@ -24,7 +25,12 @@ export class WriteCancelled extends Error {
 }
 
 /** The dialog for an effect finds its hazards itself, because an accepted share removes some. */
-type Subject = { readonly effect: BatchEffect } | contract.Question;
+type Subject = { readonly effect: BatchEffect } | contract.Question | Unreviewed;
+
+/** The server has rejected these changes, because they need a review. */
+export interface Unreviewed {
+  readonly unreviewed: readonly Change[];
+}
 
 export interface Question {
   readonly id: string;

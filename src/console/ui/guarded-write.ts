@@ -22,6 +22,7 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "../api.ts";
+import { codeOf } from "./calls.ts";
 import { askUser, noConsent, sendPastHazards, type Consent } from "./consent.ts";
 
 export const dryRunTimeoutMs = 10_000;
@@ -46,7 +47,11 @@ export async function callWithGuard<Op extends Operation>(
   return sendPastHazards((accepted) => {
     const checked = { ...defaults, ...request, ...toRequestFields(method, accepted) };
     return consent.withShares(() => callWithoutGuard(operation, checked));
-  }, consent);
+  }, consent).catch(async (error: unknown) => {
+    const needsReview = codeOf(error) === "review_required" && changes.length > 0;
+    if (needsReview) await askUser({ unreviewed: changes });
+    throw error;
+  });
 }
 
 async function askAboutEffect(changes: readonly Change[]): Promise<Consent> {
@@ -58,5 +63,6 @@ async function askAboutEffect(changes: readonly Change[]): Promise<Consent> {
     () => undefined,
   );
   const { findHazards } = await import("../../features/environments/shared/effect-hazards.ts");
+  if (effect?.requiredReview !== undefined) return askUser({ unreviewed: changes });
   return effect && findHazards(effect).length > 0 ? askUser({ effect }) : noConsent;
 }

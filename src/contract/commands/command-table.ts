@@ -10,10 +10,10 @@ export interface CommandTable {
   "get": [[Word?], "environment", never];
   "set": [[...Word[]], "note" | "expires" | "existing" | "environment" | "reason", "plain" | "generate" | "keepValue" | "force" | "propose" | "dryRun" | "yes"];
   "unset": [[...Word[]], "environment" | "reason", "force" | "propose" | "dryRun" | "yes"];
-  "rename": [[Word?, Word?], "environment", "all" | "force" | "dryRun" | "yes"];
+  "rename": [[Word?, Word?], "environment" | "reason", "all" | "force" | "propose" | "dryRun" | "yes"];
   "edit": [[], "environment" | "reason", "force" | "propose" | "yes"];
   "history": [[Word?], "environment" | "since" | "until", "csv"];
-  "undo": [[Word?, ...Word[]], "environment" | "secret", "force" | "dryRun" | "yes"];
+  "undo": [[Word?, ...Word[]], "environment" | "secret" | "reason", "force" | "propose" | "dryRun" | "yes"];
   "diff": [[Word?, Word?], "at", "showValues" | "exitCode"];
   "promote": [[Word?, Word?, ...Word[]], "reason", "force" | "propose" | "dryRun" | "yes"];
   "proposal list": [[], "environment", "all"];
@@ -24,7 +24,7 @@ export interface CommandTable {
   "env list": [[Word?], never, never];
   "env show": [[Word?], never, never];
   "env create": [[Word?], "include" | "use" | "allow" | "like", "share" | "noProtect" | "force" | "dryRun" | "yes"];
-  "env update": [[Word?], "include" | "use" | "allow" | "removeInclude" | "removeUse" | "removeAllow" | "offline" | "reason", "share" | "protect" | "noProtect" | "propose" | "force" | "dryRun" | "yes"];
+  "env update": [[Word?], "include" | "use" | "allow" | "removeInclude" | "removeUse" | "removeAllow" | "offline" | "for" | "reason", "share" | "protect" | "noProtect" | "requireReview" | "noRequireReview" | "propose" | "force" | "dryRun" | "yes"];
   "env delete": [[Word?], never, "force" | "dryRun" | "yes"];
   "retire": [[Word?], never, "purge" | "force" | "dryRun" | "yes"];
   "export": [[Word?], "only" | "except" | "at" | "from" | "prefix" | "mode" | "owner" | "environment" | "format" | "dialect" | "existing" | "rate", "githubEnv" | "skipInvalid" | "dryRun" | "yes"];
@@ -43,7 +43,7 @@ export interface CommandTable {
   "secret delete": [[Word?], "window", "permanently" | "force" | "yes"];
   "secret restore": [[Word?], never, "yes"];
   "secret history": [[Word?], never, never];
-  "secret rollback": [[Word?], "to" | "at", "force" | "dryRun" | "yes"];
+  "secret rollback": [[Word?], "to" | "at" | "reason", "force" | "propose" | "dryRun" | "yes"];
   "secret readers": [[Word?], "since" | "archive", "failIfStale" | "localOnly"];
   "secret policy show": [[Word?], never, "policyOnly"];
   "secret policy put": [[Word?], "file", "blockPublicPolicy"];
@@ -54,7 +54,7 @@ export interface CommandTable {
   "secret stop-replication": [[Word?], never, never];
   "apply": [[Word?], never, "force" | "dryRun" | "yes" | "atomic"];
   "copy": [[Word?, Word?], "key" | "kmsKey", "overwrite" | "withTags" | "force" | "dryRun" | "yes" | "atomic"];
-  "restore": [[], "environment" | "prefix" | "at", "deleteNew" | "force" | "dryRun" | "yes" | "atomic"];
+  "restore": [[], "environment" | "prefix" | "at" | "reason", "deleteNew" | "propose" | "force" | "dryRun" | "yes" | "atomic"];
   "scan": [[...Word[]], "commit" | "exclude" | "prefix" | "secret" | "ignoreField", "staged" | "history" | "includePlain" | "readableOnly" | "reuse" | "installHook" | "hook"];
   "rotation setup": [[Word?], "every" | "superuser" | "engine" | "trust" | "sameServer" | "accept" | "environment", "noTls" | "dryRun" | "yes"];
   "rotation list": [[], "limit" | "nextToken", "failed" | "overdue"];

@@ -1,7 +1,8 @@
 // Errors of environments. Only a missing definition is "not found": on that error, AWS clients
 // retry, or delete what they have synchronized.
 import { quotedCommand } from "../commands/remedy.ts";
-import { error, invalidParameter, invalidState } from "./error-row.ts";
+import { adviseOnReview, describeReviewed } from "../required-review.ts";
+import { accessDenied, error, invalidParameter, invalidState } from "./error-row.ts";
 
 /** Ends the message of `environment_protected`. A prompt for the override leaves it out. */
 export const overrideAdvice =
@@ -30,6 +31,24 @@ export const environmentErrors = {
   environment_protected: error<{ environment?: string; problems: readonly string[] }>(
     invalidState,
     ({ problems }) => problems.join(" ") + overrideAdvice,
+  ),
+  /** `environment` and `until` are absent if the caller may not see the environment. */
+  review_required: error<{ environment?: string; until?: number; mayOverride: boolean }>(
+    invalidState,
+    (facts) =>
+      `${describeReviewed(facts)} Nothing was changed. ${adviseOnReview(facts.mayOverride)}`,
+  ),
+  review_in_force: error<{ name: string; until: number }>(
+    invalidState,
+    ({ name, until }) =>
+      `${describeReviewed({ environment: name, until })} Nothing was changed. An owner can first end that with ${quotedCommand("env update", name, { noRequireReview: true })}.`,
+  ),
+  review_needs_owner: error<{ verb: "require" | "end"; source: string | undefined }>(
+    accessDenied,
+    ({ verb, source = "each secret that the environment uses" }) =>
+      verb === "end"
+        ? `Only a permanent owner of ${source}, or an administrator, can end or shorten its review.`
+        : `The review would cover ${source}, so only a permanent owner of that, or an administrator, can require it.`,
   ),
   protection_incomplete: error<{ name: string; reason: string }>(
     invalidState,

@@ -19,13 +19,14 @@ type IsOwned = (id: string) => boolean;
 const plainParameters = [
   ...["versionId", "versionStage", "versionStages", "moveToVersionId", "removeFromVersionId"],
   ...["clientRequestToken", "dryRun", "view", "tags", "tagKeys", "rotationRules", "isProtected"],
+  ...["requiresReview", "reviewSeconds"],
   ...["recoveryWindowInDays", "forceDeleteWithoutRecovery", "proposalId", "leaseId"],
   ...["holder", "level", "durationSeconds", "forHistory"],
 ];
 const plainResponse = ["versionId", "deletionDate", "tokenId", "accessRequestId"];
 const plainData = [
   ...["versionId", "decisionId", "accessRequestId", "proposalId", "proposedBy", "proposedByName"],
-  ...["replayed", "supersedes", "isProtectionUnchecked", "leaseId"],
+  ...["replayed", "supersedes", "isProtectionUnchecked", "overrideReason", "leaseId"],
 ];
 
 /** Returns undefined if the record concerns none of the owner's secrets and folders. */

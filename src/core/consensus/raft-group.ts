@@ -104,6 +104,8 @@ export interface ReceivedRequest extends ForwardedRequest {
 export interface ProtectionOutcome {
   readonly overriddenEnvironments?: readonly string[] | undefined;
   readonly isProtectionUnchecked?: true | undefined;
+  /** An owner has passed a required review for this reason. */
+  readonly overrideReason?: string | undefined;
 }
 
 export type ForwardedResponse = {

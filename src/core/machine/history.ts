@@ -306,6 +306,8 @@ function settingsChanged(before: SecretRecord, after: SecretRecord): Record<stri
     deleted: before.deletion === undefined && after.deletion !== undefined,
     undeleted: before.deletion !== undefined && after.deletion === undefined,
     protected: !before.definition?.isProtected && after.definition?.isProtected === true,
+    reviewed: (after.definition?.reviewUntil ?? 0) > (before.definition?.reviewUntil ?? 0),
+    unreviewed: (after.definition?.reviewUntil ?? 0) < (before.definition?.reviewUntil ?? 0),
     unprotected: before.definition?.isProtected === true && !after.definition?.isProtected,
   };
 }

@@ -86,6 +86,8 @@ export interface AcceptedDefinition {
   readonly sources: readonly string[];
   /** From feature level 18. Protection belongs to the secret, so a new version does not end it. */
   readonly isProtected?: boolean;
+  /** From feature level 20. Until this time, each change needs another person's approval. */
+  readonly reviewUntil?: number;
 }
 
 /**

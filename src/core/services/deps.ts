@@ -102,6 +102,8 @@ export interface NodeTrail {
 export interface WriteOptions {
   readonly rejectBreaks?: boolean;
   readonly overrideProtection?: boolean;
+  /** This is present only with `overrideProtection`. An owner passes a required review with it. */
+  readonly overrideReason?: string | undefined;
   /** `rejectBreaks` also covers these lists of folders, which have no definition. */
   readonly plainEnvironments?: readonly { readonly folders?: readonly string[] }[] | undefined;
   /** Only ChangeSecrets has these two fields. */
@@ -114,12 +116,14 @@ export function writeOptionsIn(request: object): WriteOptions | undefined {
   const rejectBreaks = fields.rejectBreaks === true;
   const overrideProtection = fields.overrideProtection === true;
   const { plainEnvironments, protectProduction, allowedVariables } = fields;
+  const reason = fields.overrideReason?.trim();
   if (!rejectBreaks && !overrideProtection && !protectProduction && !allowedVariables?.length) {
     return undefined;
   }
   return {
     rejectBreaks,
     overrideProtection,
+    ...(overrideProtection && reason && { overrideReason: reason }),
     plainEnvironments,
     protectProduction,
     allowedVariables,

@@ -68,9 +68,16 @@ export const planAcceptance: Environments["acceptanceOf"] = async (
   const sources = [...definition.include, ...definition.uses];
   // A restore writes no value, and brings the environment back with the protection that it had.
   const isNew = previous === undefined && newValue !== undefined;
-  const accepted = { versionId, sources, ...(isNew && protectionOfNew(call, folder)) };
+  const review = previous === undefined && reviewOfRevived(before, versionId);
+  const accepted = { versionId, sources, ...(isNew && protectionOfNew(call, folder)), ...review };
   return { kind: "accept_definition", name, arn, definition: accepted };
 };
+
+/** Another version may have other sources, whose owners have not agreed to the earlier review. */
+function reviewOfRevived(secret: SecretRecord | undefined, versionId: string): { reviewUntil?: 0 } {
+  const earlier = secret?.definition;
+  return earlier?.reviewUntil && earlier.versionId !== versionId ? { reviewUntil: 0 } : {};
+}
 
 function protectionOfNew({ deps }: OperationCall, folder: string): { isProtected?: true } {
   return deps.writeOptions?.protectProduction && isProduction(folder) ? { isProtected: true } : {};

@@ -59,3 +59,4 @@ export { ownFolder, takeSnapshot, type Snapshot, type Target } from "./snapshot.
 export { isDescribable, findVersionId, SourceCache, Sources, type Version } from "./sources.ts";
 export { deriveVersion, findLastPurge } from "./version.ts";
 export { listSyncedVariables } from "./synced-variables.ts";
+export { findReviewEnd, mayAsOwner } from "./required-review.ts";

@@ -3,6 +3,7 @@
 //
 // A caller may see a definition only if they may describe or read that secret. A definition holds
 // no credential, so the caller needs no permission on the key that encrypts it.
+import { epochMs, type EpochMs } from "../../base/ids.ts";
 import { unmintedArn } from "../../base/arn.ts";
 import { assert } from "../../base/assert.ts";
 import {
@@ -156,4 +157,10 @@ export async function listDefinedFolders(
     if (folder.startsWith(prefix) && findDefinition(call, folder)) folders.push(folder);
   }
   return folders;
+}
+
+/** The date may be in the past, so that a cached response stays true. */
+export function describeReviewEnd(secret: SecretRecord | undefined): { reviewEndDate?: EpochMs } {
+  const until = secret?.definition?.reviewUntil;
+  return until === undefined ? {} : { reviewEndDate: epochMs(until) };
 }

@@ -7,6 +7,8 @@ import { definitionName } from "../../contract/environment-definition.ts";
 import { jsonFields } from "../../base/json-object.ts";
 import { mayDo } from "../../core/keys/key-states.ts";
 import { copyRegions, homeRegionOf } from "../../core/secrets/placement.ts";
+import type { StateView } from "../../core/machine/state-view.ts";
+import type { SecretRotation } from "../../core/secrets/rotation.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { chosenKey } from "../../core/services/keys/key-use.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
@@ -88,8 +90,16 @@ function listFieldsLostAtRotation({ links, state }: Graph): ReadonlyMap<string, 
 
 /** Returns whether the built-in function `random-value` rotates the secret, under any name. */
 function isRandomized({ call }: State, { rotation }: SecretRecord): boolean {
-  const [, name] = /:function:([^:]+)/.exec(rotation?.isEnabled ? rotation.functionArn : "") ?? [];
-  if (name === undefined) return false;
-  const registered = readRecord(call.deps.group.view, recordTables.rotationFunction, name);
-  return (registered ? registered.builtin : name) === "random-value";
+  const { view } = call.deps.group;
+  return rotation?.isEnabled === true && findBuiltInFunction(view, rotation) === "random-value";
+}
+
+/** Returns undefined for a function that runs outside Holdfast. */
+export function findBuiltInFunction(
+  view: Pick<StateView, "record">,
+  { functionArn }: SecretRotation,
+): string | undefined {
+  const [, name] = /:function:([^:]+)/.exec(functionArn) ?? [];
+  const registered = name && readRecord(view, recordTables.rotationFunction, name);
+  return registered ? registered.builtin : name;
 }

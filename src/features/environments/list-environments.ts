@@ -15,6 +15,7 @@ import { State } from "./planned-batch.ts";
 import { listUndeclared, searchUndefinedFolders } from "./undeclared.ts";
 import { checkEnvironment } from "./problems.ts";
 import {
+  describeReviewEnd,
   findDefinition,
   indexedDefinitions,
   maySeeDefinition,
@@ -72,6 +73,7 @@ export function listEnvironments({ admission }: NodeReads): Handler<"ListEnviron
         definition,
         definitionVersionId,
         isProtected,
+        ...describeReviewEnd(secret),
         ...(lastReadDate && { lastReadDate }),
         ...(check && { check }),
       };

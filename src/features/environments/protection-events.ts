@@ -1,5 +1,6 @@
 // Finds what webhooks must announce about a write: that it overrides the protection of an
-// environment, or ends it. Deleting a protected definition does both.
+// environment, or ends its protection or its review. Deleting a protected definition overrides and
+// ends its protection.
 import { withActionEvents } from "../../core/services/action-events.ts";
 import type { ActionDefinition } from "../../generated/record-types.ts";
 import type { Command } from "../../core/machine/command.ts";
@@ -9,6 +10,8 @@ import type { SecretRecord } from "../../core/secrets/secret.ts";
 import type { Step } from "../../core/machine/change-secrets.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import { concernsDefinition, definitionName } from "../../contract/environment-definition.ts";
+import { folderOf } from "../../contract/references.ts";
+import { findReviewEnd } from "./required-review.ts";
 import { tryStep } from "../../core/services/secrets/batch-steps.ts";
 
 /** Returns the command with its events. Call it in the turn of the event loop that proposes it. */
@@ -22,7 +25,11 @@ export function withProtectionEvents<C extends Command>(
     (folder) => group.view.secret(definitionName(folder)) ?? [],
   );
   return withActionEvents(call, command, [
-    ...overridden.map((each) => ({ protectionOverridden: identify(each) })),
+    ...overridden.map((each) => ({
+      protectionOverridden: identify(each),
+      reason: protection?.overrideReason,
+    })),
+    ...findShortened(call, command).map((each) => ({ reviewEnded: identify(each) })),
     ...findEnded(group, command).map((each) => ({ protectionEnded: identify(each) })),
   ]);
 }
@@ -42,6 +49,18 @@ function findEnded(group: RaftGroup, command: Command): readonly SecretRecord[] 
       after = outcome.state.secret;
     }
     return after !== undefined && protects(after) ? [] : [before];
+  });
+}
+
+/** Returns the definitions whose review the command ends or shortens. */
+function findShortened({ deps }: Pick<OperationCall, "deps">, command: Command): SecretRecord[] {
+  const { view } = deps.group;
+  return listChanges(command).flatMap(({ name, steps }) => {
+    const wanted = steps.findLast((step) => step.kind === "accept_definition")?.definition
+      .reviewUntil;
+    const isShorter =
+      wanted !== undefined && wanted < findReviewEnd(view, folderOf(name), deps.clock.now());
+    return isShorter ? (view.secret(name) ?? []) : [];
   });
 }
 

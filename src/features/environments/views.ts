@@ -29,7 +29,12 @@ import type { OperationCall } from "../../core/services/operation-call.ts";
 import { enforce, listing } from "../../core/services/requirements.ts";
 import { requestableFolder } from "../../core/services/authorization/grant-holders.ts";
 import { authorOf } from "../../core/services/secrets/author.ts";
-import { findDefinition, maySeeDefinition, toReadEnvironment } from "./definitions.ts";
+import {
+  describeReviewEnd,
+  findDefinition,
+  maySeeDefinition,
+  toReadEnvironment,
+} from "./definitions.ts";
 import { requireFolders, Resolution, resolveAll } from "./resolution.ts";
 import {
   givesVariables,
@@ -284,7 +289,8 @@ export class Views {
       for (const name of definition.uses) watched.add(name);
       const definitionVersionId = definedBy?.definition?.versionId;
       const isProtected = definedBy?.definition?.isProtected;
-      return { prefix, definition, definitionVersionId, isProtected, ...folderFields?.(folder) };
+      const safeguards = { isProtected, ...describeReviewEnd(definedBy) };
+      return { prefix, definition, definitionVersionId, ...safeguards, ...folderFields?.(folder) };
     });
     const response = { ...fields, folders, watchPrefixes: [...watched] };
     requireFitting(response);

@@ -46,6 +46,8 @@ import { planUntilApplied } from "../../core/services/change-records.ts";
 import { plannedView } from "../../core/services/secrets/batch-steps.ts";
 import { withEndedAccess } from "../grants/api.ts";
 import { withAcceptance } from "./accept-definitions.ts";
+import { checkReview, isOfRotation } from "./required-review.ts";
+import { enclosingFolders } from "./shared/reach.ts";
 import { withProtectionEvents } from "./protection-events.ts";
 
 type Planned = ReadonlyMap<string, PlannedSecret>;
@@ -89,29 +91,35 @@ export async function guardDryRun(
   guard: WriteGuard,
   call: OperationCall,
   secrets: Planned,
+  only?: "review",
 ): Promise<void> {
   const steps = [...secrets.values()].flatMap((each) => each.steps);
   const footprint = { names: [...secrets.keys()], steps };
   const check = guard.chooseCheck(call.deps, footprint);
   if (check === "none") return;
-  const checking = guard
-    .findReached(call, footprint)
-    .then((folders) => checks[check](call, { secrets }, folders));
+  const checking = guard.findReached(call, footprint).then(async (folders) => {
+    if (check === "outcome" && only === undefined) await checkOutcome(call, { secrets }, folders);
+    else checkReview(call, secrets, folders);
+    if (check === "lockOuts" && only === undefined) {
+      await checkExemptWrite(call, { secrets }, folders);
+    }
+  });
   await checking.catch(rethrowUnlessRebuilding);
 }
-
-const checks = { outcome: checkOutcome, lockOuts: checkExemptWrite };
 
 async function checkOutcome(
   call: OperationCall,
   planned: PlannedWrite,
   folders: readonly string[],
 ): Promise<ProtectionOutcome | undefined> {
+  // A write that needs a review is told that first, whatever else it would do.
+  checkReview(call, planned.secrets, folders);
   const outcome = await checkPlannedWrite(call, planned, folders);
-  const overridden = await checkStrandedLogins(call, planned.secrets);
-  if (overridden.length === 0) return outcome;
-  const all = new Set([...(outcome?.overriddenEnvironments ?? []), ...overridden]);
-  return { ...outcome, overriddenEnvironments: [...all] };
+  const stranded = await checkStrandedLogins(call, planned.secrets);
+  const stopped = [...(outcome?.overriddenEnvironments ?? []), ...stranded];
+  const passed = checkReview(call, planned.secrets, folders, stopped);
+  const all = new Set([...(passed?.overriddenEnvironments ?? []), ...stopped]);
+  return all.size === 0 ? outcome : { ...outcome, ...passed, overriddenEnvironments: [...all] };
 }
 
 export class WriteGuard {
@@ -120,8 +128,11 @@ export class WriteGuard {
   /** Holds the environments whose last write had an unknown outcome. */
   readonly #inDoubt = new Set<string>();
 
-  /** An exempt write is checked only for lock-outs, and only if its request asks for that. */
-  chooseCheck(deps: ServiceDeps, footprint: Footprint): keyof typeof checks | "none" {
+  /**
+   * An exempt write is checked for lock-outs if its request asks for that. A client's step of a
+   * rotation may need a review, and that check is part of the other two.
+   */
+  chooseCheck(deps: ServiceDeps, footprint: Footprint): "outcome" | "lockOuts" | "review" | "none" {
     const { view } = deps.group;
     const rejectsBreaks = deps.writeOptions?.rejectBreaks === true;
     // A login of any protected environment may need a deleted secret as its superuser's.
@@ -136,7 +147,9 @@ export class WriteGuard {
       : areExempt(view, steps);
     if (!isExempt) return "outcome";
     const mayRetag = changesKeys ?? steps.some(isTagging);
-    return mayReach && rejectsBreaks && mayRetag ? "lockOuts" : "none";
+    if (mayReach && rejectsBreaks && mayRetag) return "lockOuts";
+    const isOfClient = deps.operation !== undefined && !isExemptOperation(deps);
+    return mayReach && isOfClient && steps.some(isOfRotation) ? "review" : "none";
   }
 
   async findReached(call: OperationCall, footprint: Footprint): Promise<readonly string[]> {
@@ -168,13 +181,15 @@ export class WriteGuard {
     if (check === "none") return commit(call, write);
     const requireSameLeader = watchLeadership(call, footprint.steps);
     try {
-      if (check === "lockOuts") {
+      if (check !== "outcome") {
         // This may be a revocation, so it waits for no other write.
         await this.#load(call);
         const planned = await this.#plan(call, write);
-        await checkExemptWrite(call, planned, this.#findReachedBy(call, planned));
+        const folders = this.#findReachedBy(call, planned);
+        const passed = checkReview(call, planned.secrets, folders);
+        if (check === "lockOuts") await checkExemptWrite(call, planned, folders);
         requireSameLeader();
-        return await commit(call, write);
+        return await commit(call, write, passed);
       }
       for (;;) {
         const folders = await this.findReached(call, footprint);
@@ -186,8 +201,12 @@ export class WriteGuard {
     } catch (error) {
       // Without the index, no folder can be listed. Writes must go on while it is being rebuilt.
       rethrowUnlessRebuilding(error);
+      // The check of a review needs no index, except to find the environments that use a source.
+      const known = [...footprint.names.flatMap(enclosingFolders), ...this.#sources.listAll()];
+      const planned = isSecretWrite(write) ? planSteps(call.deps.group, write) : new Map();
+      const passed = checkReview(call, planned, known);
       requireSameLeader();
-      return commit(call, write, { isProtectionUnchecked: true });
+      return commit(call, write, { ...passed, isProtectionUnchecked: true });
     }
   }
 

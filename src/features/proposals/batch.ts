@@ -113,11 +113,12 @@ function problemOfSecret({ action, kmsKeyId }: Change, secret: SecretRecord): st
   return "A proposal chooses a key only for a new secret.";
 }
 
-/** Without a value, a restore or a definition would put one to use that the review cannot show. */
+/** Without a value, a definition would put one to use that the review does not explain. */
 function problemOfWrite(change: Change, secret: SecretRecord | undefined): string | undefined {
   const { name, versions = [], tags = [], removeTagKeys = [], restore } = change;
-  const isMark = secret !== undefined && !restore && tags.length + removeTagKeys.length > 0;
-  if (versions.length === 0 && (!isMark || concernsDefinition(name))) {
+  const isMark = secret !== undefined && tags.length + removeTagKeys.length > 0;
+  const keepsValue = restore ? secret?.deletion !== undefined : isMark;
+  if (versions.length === 0 && (!keepsValue || concernsDefinition(name))) {
     return "The change needs a value.";
   }
   const isTagged =

@@ -13,6 +13,7 @@ import {
   referencesIn,
   isNamedByValue,
   findReachedEnvironments,
+  findReviewEnd,
   maySeeDefinition,
   readDefinition,
   decryptVersion,
@@ -268,7 +269,9 @@ class Reviewer {
     }
     const added = (list: "include" | "uses" | "allow"): readonly string[] =>
       next[list].filter((each) => old?.[list].includes(each) !== true);
-    const power = `Anyone who may write it can then change ${folder} without review.`;
+    const power = findReviewEnd(this.#call.deps.group.view, folder, this.#call.deps.clock.now())
+      ? "Its changes then need a review too."
+      : `Anyone who may write it can then change ${folder} without review.`;
     notes.push(
       note("definition", `It ${old ? "replaces" : "creates"} the definition of ${folder}.`),
       ...added("include").map((each) => note("source", `It includes the folder ${each}. ${power}`)),
@@ -305,6 +308,7 @@ function* notesOnMetadata(
     yield note("key", `It is encrypted with the key ${nameVisibleKey(call, kmsKeyId)}.`);
   }
   if (days !== undefined) yield note("restore", `It can be restored for ${days} days.`);
+  if (change.restore && !hasValue) yield note("restore", "It brings the deleted value back.");
   if (secret !== undefined && hasValue) yield* notesOnReplacing(home, secret);
 }
 

@@ -128,11 +128,7 @@ function* differences(pair: Pair, policy: string | undefined): Generator<Differe
     const message = `has brought back ${name} as it was before it was deleted and created again`;
     yield [message, `adopt the later value, or ${deletion} and create the secret again`, false];
   }
-  if (kept.definition?.isProtected && !secret.definition?.isProtected) {
-    const folder = folderOf(name);
-    const protect = quotedCommand("env update", folder, { protect: true });
-    yield [`may have undone the protection of ${folder}`, `run ${protect}`, false];
-  }
+  yield* safeguardDifferences(pair);
   const shown = `that ${quotedCommand("region orphans show", id)} prints here`;
   yield* policyDifference(pair, policy, shown);
   const [lost, own] = [tagsOf(kept), tagsOf(secret)];
@@ -187,4 +183,16 @@ function wasRepeated({ view, secret }: Pair, kind: "deleted" | "policy"): boolea
 
 export function tagsOf({ tags = [] }: Partial<SecretRecord>): ReadonlyMap<string, string> {
   return new Map(tags.map(({ key, value }) => [key, value]));
+}
+
+function* safeguardDifferences({ kept, secret }: Pair): Generator<Difference> {
+  const folder = folderOf(secret.name);
+  if (kept.definition?.isProtected && !secret.definition?.isProtected) {
+    const protect = quotedCommand("env update", folder, { protect: true });
+    yield [`may have undone the protection of ${folder}`, `run ${protect}`, false];
+  }
+  if ((kept.definition?.reviewUntil ?? 0) > (secret.definition?.reviewUntil ?? 0)) {
+    const review = quotedCommand("env update", folder, { requireReview: true });
+    yield [`may have undone the required review of ${folder}`, `run ${review}`, false];
+  }
 }

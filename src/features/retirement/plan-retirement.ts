@@ -1,8 +1,10 @@
 // The handler of PlanRetirement. It goes through every kind of stored state.
 import { without } from "../../base/objects.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { folderOf } from "../../contract/references.ts";
 import { storedState, type StateKind } from "../../contract/stored-state.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { allRegions } from "../../core/services/prediction/who.ts";
 import { decidesHere } from "../../core/services/regions/identity-home.ts";
@@ -10,7 +12,7 @@ import { isMet } from "../../core/services/requirements.ts";
 import { inBatch, secretResource } from "../../core/services/secrets/requirements.ts";
 import { dayToTime } from "../../core/services/secrets/secret-view.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
-import { maySeeDefinition } from "../environments/api.ts";
+import { findReviewEnd, maySeeDefinition } from "../environments/api.ts";
 import { isAllowed } from "./allowed.ts";
 import {
   findAccessRequests,
@@ -86,6 +88,7 @@ export const planRetirement: Handler<"PlanRetirement"> = async (call, request) =
     const retired = await findItems(search, "secrets", [findRetiredSecrets]);
     return { items: removeRepeated(retired), date };
   }
+  if (!isOnlyRegional) requireNoReview(call, secrets);
   const items: Item[] = [];
   for (const [kind, ofKind] of Object.entries(finders)) {
     if (typeof ofKind === "string") continue;
@@ -149,4 +152,14 @@ async function findDenial(call: OperationCall, found: Found): Promise<string | u
     found.kind === "secret" ? [inBatch(secretResource(call, { secretId: found.id }))] : [];
   if (removal && isMet(call, batching) && (await isAllowed(call, removal))) return undefined;
   return `You may not remove it. Someone who may runs "${found.command}".`;
+}
+
+/** The retirement would otherwise remove syncs and proposals, and then fail at the variables. */
+function requireNoReview(call: OperationCall, secrets: readonly SecretRecord[]): void {
+  for (const name of secrets.filter(definesEnvironment).map((each) => folderOf(each.name))) {
+    const until = findReviewEnd(call.deps.group.view, name, call.deps.clock.now());
+    if (until > 0 && maySeeDefinition(call, name)) {
+      throw refuseCall("review_in_force", { name, until });
+    }
+  }
 }

@@ -53,7 +53,12 @@ export async function findActionEvents(scan: Scan): Promise<readonly Condition[]
 function describeAction(action: ActionEvent): Content {
   const { by, protectionEnded, protectionOverridden, keyDeletion, tokenCreated } = action;
   if (protectionEnded) return describeProtection(by, "ended", protectionEnded);
-  if (protectionOverridden) return describeProtection(by, "overridden", protectionOverridden);
+  if (protectionOverridden) return describeOverride(action, protectionOverridden);
+  if (action.reviewEnded) {
+    const ended = describeProtection(by, "ended", action.reviewEnded);
+    const summary = `${by} ended or shortened the required review of ${ended.folder}.`;
+    return { ...ended, type: "protection.review_ended", summary };
+  }
   if (keyDeletion) return describeKeyDeletion(by, keyDeletion);
   assert(tokenCreated !== undefined, "an event has an action");
   return describeToken(by, tokenCreated);
@@ -72,6 +77,13 @@ function describeProtection(
     folder,
     isVisibleTo: (creator) => maySeeSecret(creator, definition),
   };
+}
+
+function describeOverride({ by, reason }: ActionEvent, definition: ActionDefinition): Content {
+  const content = describeProtection(by, "overridden", definition);
+  if (reason === undefined) return content;
+  const summary = `${by} changed ${content.folder} without its required review: ${reason}`;
+  return { ...content, summary, detail: { ...content.detail, reason } };
 }
 
 function describeKeyDeletion(

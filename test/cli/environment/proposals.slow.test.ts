@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { chmodSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
-import { packageFolder } from "../../../src/base/package-folder.ts";
 import { holdfast } from "../background.ts";
 import { startDevNode, type DevNode } from "../dev-node.ts";
 import type { RunOptions } from "../run-holdfast.ts";
@@ -227,9 +226,8 @@ describe("proposals on the command line", () => {
     assert.deepEqual(await prod(), { ...start, KEY: "hunter2-new", DEBUG: "true" });
   });
 
-  it("makes leads review each other, with the policy of the manual", async () => {
-    const manual = readFileSync(join(packageFolder(), "docs/guides/required-reviews.md"), "utf8");
-    const [, policy = ""] = /^```json\n([^]*?)^```$/m.exec(manual) ?? [];
+  it("makes leads review each other, with a policy that has holdfast:Reviewed", async () => {
+    const policy = readFileSync(new URL("reviewed-policy.json", import.meta.url), "utf8");
     admin.write("reviewed.json", policy.replaceAll("shop/", "APP/"));
     const [kim, max] = [await admin.as("kim", "read APP/"), await admin.as("max", "read APP/")];
     await admin.ok("access policy put reviewed --file reviewed.json");

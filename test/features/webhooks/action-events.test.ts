@@ -117,6 +117,27 @@ describe("the event of an action", () => {
       assert.deepEqual(await listEvents(), []);
     });
 
+    it("tells of an emergency with its reason, and of a review's early end", async () => {
+      const review = (fields: object) =>
+        shop.call("SetEnvironmentProtection", { name: "dev/", isProtected: true, ...fields });
+      await review({ requiresReview: true });
+      await shop.batch({ changes: [put("dev/KEY", "new")], ...override, overrideReason: "A leak" });
+      await review({ requiresReview: true, reviewSeconds: 60 });
+      await review({ requiresReview: false });
+
+      const details = (await deliverAll()).map(({ event }) => event.detail ?? {});
+
+      assert.deepEqual(
+        details.map(({ type, reason }) => [type, reason]),
+        [
+          ["protection.overridden", "A leak"],
+          ["protection.review_ended", undefined],
+          ["protection.review_ended", undefined],
+        ],
+      );
+      assert.match(String(details[0]?.["summary"]), /dev\/ without its required review: A leak$/);
+    });
+
     it("is sent for each environment that a write overrides", async () => {
       await shop.store(define("prod/", { include: ["shared/"] }));
       await turnProtection("on", "prod/");

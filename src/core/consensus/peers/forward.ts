@@ -128,6 +128,7 @@ function decodeSubject(reply: HandOverReply): ForwardedResponse["subject"] {
   const protection = (overriddenEnvironments ?? isProtectionUnchecked) && {
     overriddenEnvironments,
     isProtectionUnchecked,
+    ...(reply.overrideReason && { overrideReason: reply.overrideReason }),
   };
   if ((secret ?? key ?? grantsAccessTo ?? reads ?? protection) === undefined) return undefined;
   return {

@@ -334,6 +334,7 @@ function replyOf(response: ForwardedResponse): HandOverReply {
     grantsAccessTo: response.subject?.grantsAccessTo,
     reads: [...(response.subject?.reads ?? [])],
     overriddenEnvironments: [...(response.subject?.protection?.overriddenEnvironments ?? [])],
+    overrideReason: response.subject?.protection?.overrideReason,
     isProtectionUnchecked: response.subject?.protection?.isProtectionUnchecked,
   };
   return response.ok

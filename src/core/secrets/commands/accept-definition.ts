@@ -14,7 +14,7 @@ import {
 /** The last step of a secret in a batch. From feature level 16. */
 export interface AcceptDefinition extends SecretTarget {
   readonly kind: "accept_definition";
-  /** Without `isProtected`, the secret keeps the protection that it has. */
+  /** Without `isProtected` or `reviewUntil`, the secret keeps what it has. Zero ends a review. */
   readonly definition: AcceptedDefinition;
 }
 
@@ -23,8 +23,12 @@ export function acceptDefinition(
   command: AcceptDefinition,
 ): Outcome<SecretChange, SecretTarget> {
   if (!isTarget(secret, command)) return refuse("secret_not_found", {});
-  const { isProtected = secret.definition?.isProtected, ...accepted } = command.definition;
-  const definition = isProtected === true ? { ...accepted, isProtected } : accepted;
+  const { isProtected, reviewUntil, ...accepted } = { ...secret.definition, ...command.definition };
+  // A review implies protection, also if a concurrent request has ended that.
+  const safeguards = reviewUntil
+    ? { isProtected: true, reviewUntil }
+    : isProtected && { isProtected };
+  const definition = { ...accepted, ...safeguards };
   return accept(changeTo({ ...secret, definition }), identityOf(secret));
 }
 

@@ -293,18 +293,21 @@ export function definitionTo({
   versionId,
   sources,
   isProtected,
+  reviewUntil,
 }: AcceptedDefinition): Fields<"DefinitionRow"> {
-  return { versionId, sources: [...sources], isProtected };
+  return { versionId, sources: [...sources], isProtected, reviewUntil };
 }
 
 export function definitionFrom({
   versionId,
   sources,
   isProtected,
+  reviewUntil,
 }: Fields<"DefinitionRow">): AcceptedDefinition {
   return {
     versionId: textOr(versionId),
     sources: sources ?? [],
     ...(typeof isProtected === "boolean" && { isProtected }),
+    ...(typeof reviewUntil === "number" && { reviewUntil }),
   };
 }

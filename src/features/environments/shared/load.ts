@@ -11,6 +11,7 @@ import type { Folder, FolderSecret } from "./variables.ts";
 export interface LoadedFolder extends Folder {
   readonly definitionVersionId?: string | undefined;
   readonly isProtected?: boolean | undefined;
+  readonly reviewEndDate?: number | undefined;
   /** This is true if the folder may have secrets that the caller is not allowed to see. */
   readonly isPartial: boolean;
   /** If some secrets are hidden, the caller can make an access request for this folder. */

@@ -45,6 +45,7 @@ interface DefinitionFilter {
 interface DefinedEnvironment {
   readonly definition: Definition;
   readonly isProtected: boolean;
+  readonly reviewEndDate: number | undefined;
   readonly lastReadDate: number | undefined;
 }
 
@@ -59,7 +60,12 @@ export async function fetchEnvironments(
     for (const each of environments) {
       const { prefix, definition = emptyDefinition, isProtected = false, lastReadDate } = each;
       assert(prefix !== undefined, "a listed environment has a folder");
-      found.set(prefix, { definition, isProtected, lastReadDate });
+      found.set(prefix, {
+        definition,
+        isProtected,
+        lastReadDate,
+        reviewEndDate: each.reviewEndDate,
+      });
     }
   }
   return found;

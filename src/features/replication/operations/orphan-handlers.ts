@@ -5,6 +5,7 @@
 // handles IDs, and passes prefixes on to orphan-batch.ts and orphan-folders.ts. An adoption by ID
 // restores only a value. It removes the orphan after the value is stored, so a failure in between
 // loses nothing.
+import { mayAsOwner } from "../../environments/api.ts";
 import { arnSuffix } from "../../../base/arn.ts";
 import { textOf } from "../../../base/bytes.ts";
 import { epochMs, type ClusterId } from "../../../base/ids.ts";
@@ -210,6 +211,8 @@ async function adoptInPrimary(
         label,
         writtenAtMs: value.writtenAt,
         ...call.deps.writeOptions,
+        // The primary region trusts a reason, because it does not learn who has given it.
+        ...(!mayAsOwner(call, "holdfast:OverrideReview", name) && { overrideReason: undefined }),
         value: { versionId, kind, value: value.plaintext.reveal() },
       },
     }),

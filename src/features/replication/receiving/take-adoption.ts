@@ -28,7 +28,11 @@ export async function takeAdoption(
 ): Promise<ItemAnswer> {
   const { name, suffix, family, label, value: received, writtenAtMs } = adoption;
   const { group, keys, limits, trail } = call.deps;
-  const deps = { ...call.deps, writeOptions: writeOptionsIn(adoption) };
+  const deps = {
+    ...call.deps,
+    operation: "AdoptOrphan" as const,
+    writeOptions: writeOptionsIn(adoption),
+  };
   const subject: RequestSubject = {};
   const { versionId, kind, value } = present(received, "the value of an orphan");
   using plaintext = Plaintext.take(bytesOr(value));

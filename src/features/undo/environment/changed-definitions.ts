@@ -40,7 +40,7 @@ export function describeDefinition(
     (old ?? next) !== undefined && String(old?.uses ?? []) !== String(next?.uses ?? []);
   const matters = isChanged && (isOwn || isIncluded || moved.length > 0);
   const protection = edit.entries
-    .flatMap(({ changes }) => changes.filter((each) => each.endsWith("protected")))
+    .flatMap(({ changes }) => changes.filter((each) => /(?:protected|reviewed)$/.test(each)))
     .map((action) => ({ action }));
   const ofDefinition = [
     ...(matters ? compareDefinitions(step, secret, [old, next]) : []),

@@ -53,6 +53,8 @@ const sentences: Readonly<Partial<Record<string, (facts: Facts) => string>>> = {
   allow_removed: ({ item }) => `no longer allows ${item.after}`,
   protected: () => "protection turned on",
   unprotected: () => "protection turned off",
+  reviewed: () => "review required",
+  unreviewed: () => "review ended or shortened",
 };
 
 function baseName({ secret = "", folder = "" }: ChangedItem): string {

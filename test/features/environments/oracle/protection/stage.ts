@@ -48,7 +48,9 @@ export async function writeWith(
     return { kind: "accepted" };
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
-    const isRejected = ["environment_protected", "environments_broken"].includes(error.code);
+    const isRejected = /^(?:environment_protected|environments_broken|review_required)$/.test(
+      error.code,
+    );
     return { kind: isRejected ? "rejected" : "failed", message: `${error.code}: ${error.message}` };
   }
 }
