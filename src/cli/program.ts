@@ -123,9 +123,9 @@ function withGuessReplaced(args: readonly string[]): readonly string[] {
   return args.flatMap((word, at) => (at === first ? meant : at === second ? [] : word));
 }
 
-/** What a developer does every day, in the order in which they first do it. */
+/** What a developer and a lead need in their first week, in the order in which they first do. */
 const daily =
-  "login setup import run list get set unset edit diff promote proposal env export secret access console";
+  "login setup import run list get set unset diff promote history undo proposal env access token sync console";
 
 function shortHelp(): string {
   const summaries = new Map(Object.values(topLevel).flatMap((each) => Object.entries(each)));

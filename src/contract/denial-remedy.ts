@@ -82,9 +82,16 @@ function remedyFor(denial: Denial, level: string | undefined): string {
     resource === undefined
       ? ""
       : ` on ${resource.replace(/^arn:(?:[^:]*:){4}(?:secret:)?/, "") || "*"}`;
-  const ask = `Ask an administrator for ${action}${on}.`;
+  return adviseOwner(action, `Ask an administrator for ${action}${on}.`);
+}
+
+/** Adds to `ask` what the owner of a folder can do without an administrator. */
+function adviseOwner(action: string, ask: string): string {
   if (action === "holdfast:SearchAudit" || action === "holdfast:SummarizeAudit") {
     return `${ask} The level own on a folder is enough to see who read that folder's secrets.`;
+  }
+  if (action === "holdfast:TestAccess") {
+    return `You may ask about your own level on a folder, and an owner may ask about anyone's: ${commandLine("access can", "WHO", "read", "FOLDER")}`;
   }
   if (action === "holdfast:CreateWebhook") {
     return `${ask} An owner needs no such permission for a webhook of their folder, named with -e.`;

@@ -33,6 +33,8 @@ export const since = {
   syncRecords: 20,
   /** History entries which say that a whole value stopped being a setting. */
   markHistory: 20,
+  /** Trusts that cover the subfolders of their folder. */
+  widerTrusts: 20,
   /** Environments that require a review, and the reason in the event of an override. */
   requiredReview: 20,
 } as const;

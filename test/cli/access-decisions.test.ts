@@ -60,7 +60,7 @@ describe("holdfast access", () => {
     assert.equal(exitCode, 1);
     assert.match(
       stderr,
-      /^Access denied\. .*\nAccess to KMS is not allowed\. Run "holdfast access explain n1\/0{15}7"/,
+      /^Access denied\. .*\nAccess to KMS is not allowed\. An administrator can explain .* n1\/0{15}7\./,
     );
   });
 

@@ -353,7 +353,7 @@ describeConsole("protected environments", (harness) => {
     await createUnprotected("frost");
     const token = await userWith("frida", "own", "frost/");
     await harness.client.putGrant({ holder: "user/frida", level: "own", prefix: "frost-base/" });
-    const page = await harness.open("/secrets?folder=frost/", token);
+    const page = await harness.open("/secrets?folder=frost/", { token });
 
     await button(page, "Manage frost/prod/").click();
     await page.getByRole("menuitem", { name: "Require review" }).click();
@@ -381,7 +381,7 @@ describeConsole("protected environments", (harness) => {
     const request = { name: "rime/prod/", isProtected: true, requiresReview: true };
     await harness.client.setEnvironmentProtection(request);
     const token = await userWith("rita", "write", "rime/");
-    const page = await harness.open("/secret/rime/prod/SPARE?tab=history", token);
+    const page = await harness.open("/secret/rime/prod/SPARE?tab=history", { token });
 
     await page.getByRole("button", { name: /^Roll back/ }).click();
     await button(page, "Preview").click();

@@ -23,7 +23,7 @@ const decision = /[\w-]+\/[0-9a-f]{16}/g;
 /** With the least number of commands, so that a page cannot pass by having none. */
 const pages = {
   "docs/start/getting-started.md": 6,
-  "docs/start/secrets.md": 12,
+  "docs/guides/secrets.md": 12,
   "docs/guides/environments.md": 12,
   "docs/guides/command-line.md": 15,
   "docs/guides/run.md": 14,

@@ -120,15 +120,22 @@ export const policyCommands = [
 
   command(
     "access can",
-    "simulate a request and explain the decision",
+    "say whether someone has access, and why",
+    "dana@example.com read shop/prod/",
     "user/alice secretsmanager:GetSecretValue prod/db",
   )
     .argument(
       "<who>",
       "an address or a name; in full, user/NAME, role/NAME, group/NAME or PROVIDER:group/NAME",
     )
-    .argument("<action>", "the action, such as secretsmanager:GetSecretValue")
-    .argument("[resource]", "a secret's name or ARN, or another ARN")
+    .argument(
+      "<action>",
+      "a level such as read, or an action such as secretsmanager:GetSecretValue",
+    )
+    .argument(
+      "[resource]",
+      "for a level, a folder or an environment; otherwise a secret's name or an ARN",
+    )
     .option(
       "--with <key=value>",
       "a condition key, such as aws:SourceIp=10.0.0.1; repeatable",
@@ -140,7 +147,10 @@ export const policyCommands = [
         client,
         ...args: [string, string, string | undefined, { with?: KeyValue[]; request?: string }]
       ) => {
-        const [principal, action, resource, { with: context = [], request }] = args;
+        const [principal, action, named, { with: context = [], request }] = args;
+        const { environmentOf } = await import("../run/project.ts");
+        const isEnvironment = !action.includes(":") && !/[/*]/.test(named ?? "");
+        const resource = isEnvironment ? (await environmentOf(named)).folders.at(-1) : named;
         const message = await client.testAccess({ principal, action, resource, context, request });
         return reply("TestAccessResponse", message, message.reasons.map(oneLine).join("\n"));
       },

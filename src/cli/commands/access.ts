@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import type { OwnGrant } from "../../generated/public-contract.ts";
 import { command, group } from "../core/command.ts";
-import { isStructured, reply } from "../core/output.ts";
+import { formatOf, isStructured, reply } from "../core/output.ts";
 import { until } from "../environment/grant.ts";
 import { credentialCommands } from "./access-credentials.ts";
 import { grantCommands } from "./access-grants.ts";
@@ -28,14 +28,18 @@ const whoAmI = command(
   "access whoami",
   "show who you are signed in as, your groups and grants, and when the session ends",
   "",
-).call(async (client, _options: object, self: Command) => {
-  const { access, ...identity } = await client.whoAmI({ includeAccess: true });
-  const { json } = reply("WhoAmIResponse", identity);
-  assert(access !== undefined, "WhoAmI returns the access that it is asked for");
-  const own = reply("OwnAccess", { ...access, holder: undefined }).json;
-  const lines = isStructured(self) ? {} : { Grants: access.grants.map(describeGrant) };
-  return { json: { ...json, ...own, ...lines } };
-});
+)
+  .option("--verbose", "also show the ARN, the account and the credential")
+  .call(async (client, { verbose }: { verbose?: true }, self: Command) => {
+    const { access, ...identity } = await client.whoAmI({ includeAccess: true });
+    const { json } = reply("WhoAmIResponse", identity);
+    assert(access !== undefined, "WhoAmI returns the access that it is asked for");
+    const own = reply("OwnAccess", { ...access, holder: undefined }).json;
+    const lines = isStructured(self) ? {} : { Grants: access.grants.map(describeGrant) };
+    const isBrief = formatOf(self) === "table" && verbose === undefined;
+    const who = isBrief ? { Name: access.holder ?? identity.arn } : json;
+    return { json: { ...who, ...own, ...lines } };
+  });
 
 function describeGrant({ level, prefix, expiresDate, ...origin }: OwnGrant): string {
   const through = origin.sharedWith ? `shared with ${origin.sharedWith}` : origin.group;

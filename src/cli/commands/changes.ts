@@ -1,5 +1,6 @@
 // `holdfast apply`, `copy`, `diff` and `restore`, and `secret history` and `rollback`. The work is
 // in ../changes, which loads only when one of them runs.
+import { existsSync } from "node:fs";
 import { Option, type Command } from "commander";
 import type { CopyOptions } from "../changes/copy.ts";
 import type { DiffOptions } from "../changes/diff.ts";
@@ -80,11 +81,12 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
     "compare the variables of two environments, or the secrets of two prefixes or regions",
     "staging prod",
     "prod --at 2d",
+    "prod .env.example",
     "shop/staging/ shop/prod/",
     "us:prod/ eu:prod/",
   )
     .argument("<left>", "an environment of holdfast.yaml, or a location")
-    .argument("[right]", "another one")
+    .argument("[right]", "another one, or a .env file whose names the environment must have")
     .addOption(atOption("compare one environment now with itself"))
     .option("--show-values", "print the values that differ")
     .option("--exit-code", "exit with 1 if there are differences")
@@ -102,6 +104,13 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
           return (await import("../environment/past.ts")).diffAt(left, { ...options, at }, self);
         }
         if (right === undefined) return failForMissing(self, "right");
+        if (/(?:^|[./])env(?:\.[^/]+)?$/.test(right) && existsSync(right)) {
+          return (await import("../environment/diff-names.ts")).diffNames(
+            [left, right],
+            options,
+            self,
+          );
+        }
         if (await namesEnvironment([left, right])) {
           const { diffEnvironments } = await import("../environment/promote.ts");
           return diffEnvironments([left, right], options, self);

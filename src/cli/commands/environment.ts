@@ -92,11 +92,10 @@ export const commands = [
       new Option("--expires <time>", "when to replace them, such as 2030-12-31, 90d or never")
         .argParser((text) => (text === "never" ? "" : expiry(text)))
         .conflicts("propose"),
-      new Option("--keep-value", "change only the note or the expiry date").conflicts([
-        "generate",
-        "plain",
-        "existing",
-      ]),
+      new Option(
+        "--keep-value",
+        "change only the note, the expiry date or the mark of --plain",
+      ).conflicts(["generate", "existing"]),
       new Option(
         "--existing <action>",
         "for a variable that exists; default: overwrite, but skip with --generate",

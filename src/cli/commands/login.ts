@@ -10,6 +10,7 @@ import { optionsFromEnvironment } from "../../client/environment.ts";
 import { openBrowser } from "../core/browser.ts";
 import { command } from "../core/command.ts";
 import {
+  clientOptionsOf,
   connect,
   givenSettings,
   optionsOfProfile,
@@ -79,6 +80,7 @@ export const commands = [
   )
     .details("It also deletes the offline copies of environments.")
     .option("--all", "from every profile")
+    .option("--everywhere", "also end your sessions on other machines and in browsers")
     .run(logout),
 
   command("profile list", "list the profiles, without their tokens", "").run(async () => {
@@ -343,7 +345,25 @@ async function promptForToken(prompt: HiddenPrompt): Promise<string> {
   throw new UsageError("No token was given: type it at the prompt, pipe it, or use --token-file");
 }
 
-async function logout({ all }: { all?: true }, self: Command): Promise<Output> {
+async function endOwnSessions(self: Command): Promise<void> {
+  using client = await connect(clientOptionsOf(self));
+  const { holder = "" } = (await client.whoAmI({ includeAccess: true })).access ?? {};
+  const [, provider, subject] = /^([^:/]+):person\/(.+)/s.exec(holder) ?? [];
+  if (provider === undefined && !holder.startsWith("user/")) {
+    throw new UsageError(
+      "--everywhere is for a person or a user, and you are signed in as neither",
+    );
+  }
+  await client.endSessions(
+    provider ? { principal: `provider/${provider}`, subject } : { principal: holder },
+  );
+}
+
+async function logout(
+  { all, everywhere }: { all?: true; everywhere?: true },
+  self: Command,
+): Promise<Output> {
+  if (everywhere) await endOwnSessions(self);
   const stored = readProfiles();
   const name = namedProfile(self) ?? projectLogin(self)?.name ?? stored.current;
   if (all === undefined && name !== undefined) requireProfile(stored, name);
@@ -362,13 +382,21 @@ async function logout({ all }: { all?: true }, self: Command): Promise<Output> {
   deleteCopies(listCopies(all ? "" : ownerOf({ token: process.env["HOLDFAST_TOKEN"]?.trim() })));
   warnOfVariables(["HOLDFAST_TOKEN"], self);
   const revoked = await Promise.all(
-    names.map((each) => revokeSignOn(requireProfile(stored, each))),
+    names.map(async (each) => {
+      const profile = requireProfile(stored, each);
+      const hasEnded = everywhere && each === name && profile.token?.startsWith("hfc_");
+      return (await revokeSignOn(profile)) || hasEnded === true;
+    }),
   );
   const note = revoked.includes(false)
     ? `\nA token stays valid until it expires or ${quotedCommand("access token delete")} revokes it.`
     : "";
   const text = `Logged out of ${names.map((each) => `"${each}"`).join(", ")}.${note}`;
-  return { json: { LoggedOut: names }, text: names.length === 0 ? "Not logged in." : text };
+  const lines = [
+    ...(everywhere ? ["All your sessions have ended."] : []),
+    ...(names.length > 0 ? [text] : []),
+  ];
+  return { json: { LoggedOut: names }, text: lines.join("\n") || "Not logged in." };
 }
 
 /** Whether the profile's token was one of `login --sso`, and is now revoked. */

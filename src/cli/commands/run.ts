@@ -14,7 +14,6 @@ import {
 import { readBytes, modeAndOwner, fileSettingsOf, environmentOption } from "../core/input.ts";
 import { UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
-import type { HoldfastClient } from "../../client/client.ts";
 import type { ModeAndOwner } from "../../base/file-settings.ts";
 import { dialects } from "../../base/dotenv-dialects.ts";
 import { seconds } from "../core/time.ts";
@@ -91,15 +90,16 @@ export const commands = [
 
   command(
     "inject",
-    "render a template that refers to secrets",
-    "app.conf.tpl --out app.conf",
+    "render a template that refers to variables or secrets",
+    "app.conf.tpl -e prod --out app.conf",
     "echo '{{ holdfast:prod/db#password }}' | holdfast inject -",
   )
     .argument("<template>", "the template's file, or - for standard input")
+    .addOption(environmentOption)
     .option("--out <file>", "replace this file's content atomically; default: standard output")
     .addOptions(modeAndOwner)
-    .details(references)
-    .call(inject),
+    .details(`{{ holdfast:./NAME }} is a variable of the environment.\n\n${references}`)
+    .run(inject),
 
   command("agent", "serve cached secrets to local programs", "--config agent.toml")
     .option("-c, --config <file>", "a TOML file, with the keys of AWS's agent")
@@ -129,14 +129,13 @@ export const commands = [
 ];
 
 async function inject(
-  client: HoldfastClient,
   source: string,
-  options: ModeAndOwner & { readonly out?: string },
+  options: ModeAndOwner & { readonly out?: string; readonly environment?: string },
   self: Command,
 ): Promise<Output | undefined> {
   const { maxTemplateBytes, templateIn, stageRendered } =
     await import("../../client/template-file.ts");
-  const { Resolver } = await import("../../client/resolver.ts");
+  const { render } = await import("../environment/render.ts");
   const destination = options.out === "-" ? undefined : options.out;
   const settings = fileSettingsOf(options, destination);
   const bytes = await readBytes(source, { what: "the template", limitBytes: maxTemplateBytes });
@@ -149,9 +148,8 @@ async function inject(
   if (template.every((part) => typeof part === "string")) {
     printWarning("The template has no reference to a secret. Write {{ holdfast:NAME#KEY }}.", self);
   }
-  const resolver = new Resolver(client);
-  const content = await resolver.render(template);
-  for (const notice of resolver.expiryNotices) {
+  const { content, expiryNotices } = await render(template, options.environment, self);
+  for (const notice of expiryNotices) {
     printWarning(`${notice} A template of ${quotedCommand("agent")} stays current.`, self);
   }
   if (destination === undefined) return { raw: content };

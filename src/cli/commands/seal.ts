@@ -58,10 +58,11 @@ const nextOptions = [
 export const commands = [
   command("status", "show the cluster's members and findings, or one node's seal", "", example)
     .addOptions(nodeOptions)
-    .run(async (options: NodeOptions, self: Command) => {
+    .option("--verbose", "also show addresses, clocks, jobs and the state of the log")
+    .run(async (options: NodeOptions & { verbose?: true }, self: Command) => {
       const node = findNode(options);
       if (node !== undefined) return sealOutput((await callNode(node, { kind: "status" })).seal);
-      return regionStatus(self);
+      return regionStatus(options, self);
     }),
 
   command("unseal", "unseal a node with a passphrase, shares or its configured key", example)
@@ -123,16 +124,18 @@ export const initCommand = command(
   });
 
 /** Findings do not change the exit code: that is what `doctor` is for. */
-async function regionStatus(self: Command): Promise<Output> {
+async function regionStatus({ verbose }: { verbose?: true }, self: Command): Promise<Output> {
+  const isBrief = formatOf(self) === "table" && verbose === undefined;
   const options = clientOptionsOf(self);
   using client = await connect(options);
   const status = await client.clusterStatus();
   const survey = surveyFrom(status, Date.now());
   const findings = await checkRegion(options, survey).catch(oldServerFindings);
   const state = ["NodeId", "Standing", "Reachable", "Sealed", "Version", "FeatureLevel"];
-  const output = reply("StatusResponse", status, {
-    columns: ["Members", ...state, "PeerAddress", "GrpcAddress", "HttpsAddress", "ClockSkewMs"],
-  });
+  const details = isBrief ? [] : ["PeerAddress", "GrpcAddress", "HttpsAddress", "ClockSkewMs"];
+  const { region, nodeId, leader, members, hold, standby, backup } = status;
+  const shown = isBrief ? { region, nodeId, leader, members, hold, standby, backup } : status;
+  const output = reply("StatusResponse", shown, { columns: ["Members", ...state, ...details] });
   const relevant = findings.filter((finding) => finding.status !== "ok");
   if (isStructured(self)) return { json: { ...output.json, Findings: findingsJson(relevant) } };
   await print(output, self);

@@ -53,6 +53,7 @@ export async function knownHolders(client: HoldfastClient): Promise<KnownHolders
       allPages("people", (nextToken) => client.listPeople({ nextToken })).then((all) =>
         all.people.flatMap(({ who, groups }) => [who, ...groups]),
       ),
+      client.whoAmI({ includeAccess: true }).then(({ access }) => [access?.holder]),
       allPages("grants", (nextToken) => client.listGrants({ nextToken })).then((all) =>
         all.grants.map(({ holder }) => holder),
       ),

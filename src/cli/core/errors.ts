@@ -293,7 +293,7 @@ function hintFor(error: HoldfastError, command: Command): string {
   const [, maxSeconds] = tooManySeconds.exec(message) ?? [];
   if (maxSeconds !== undefined) return `The longest duration is ${durationOf(Number(maxSeconds))}.`;
   if (decisionId !== undefined) {
-    const why = `Run ${quotedCommand("access explain", decisionId)} as an administrator to see why.`;
+    const why = `An administrator can explain this denial by its ID, ${decisionId}.`;
     return [hint, why].filter(Boolean).join(" ");
   }
   if (code === "unknown_node" && ["replace", "promote"].includes(command.name())) {

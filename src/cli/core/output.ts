@@ -33,6 +33,8 @@ export interface Output {
   readonly columns?: readonly [list: string, ...fields: string[]];
   /** Replaces the formats `table` and `text`. A missing final newline is added. */
   readonly text?: string;
+  /** The format `text` prints these rows with tabs, in place of `text`. */
+  readonly rows?: readonly (readonly string[])[];
   /** In place of `text`: several results, one after the other. */
   readonly sections?: readonly Output[];
   /** Like `text`, but printed byte for byte. Only for a value that the user requested raw. */
@@ -109,7 +111,7 @@ function withVerdictFields(json: Json | undefined, verdict: Verdict): Json {
 
 /** The result has users' text escaped. */
 async function render(
-  { json, columns, text }: Output,
+  { json, columns, text, rows }: Output,
   format: Format,
   stream: "stdout" | "stderr",
 ): Promise<string> {
@@ -117,6 +119,7 @@ async function render(
     return printable(`${JSON.stringify(json, undefined, 2)}\n`);
   }
   if (json !== undefined && format === "yaml") return printable(await yamlOf(json));
+  if (rows !== undefined && format === "text") return withTabs(rows);
   if (text !== undefined) return printable(text.replace(/[^\n]$/u, "$&\n"));
   if (format === "text") return tabSeparated(json ?? {}, columns);
   return tableOf(json ?? {}, columns, (heading) => styled(stream, "cyan", heading));
@@ -163,9 +166,11 @@ function tabSeparated(json: Json, columns: Output["columns"]): string {
   const [name = "", ...fields] = columns ?? [];
   const { [name]: list = [], ...others } = json;
   const rows = (list as readonly Json[]).map((row) => fields.map((field) => row[field]));
-  return [...rows, ...Object.entries(others)]
-    .map((row) => `${row.map((value) => oneLine(inline(value))).join("\t")}\n`)
-    .join("");
+  return withTabs([...rows, ...Object.entries(others)]);
+}
+
+function withTabs(rows: readonly (readonly unknown[])[]): string {
+  return rows.map((row) => `${row.map((value) => oneLine(inline(value))).join("\t")}\n`).join("");
 }
 
 export function isoDate(ms: number): string {

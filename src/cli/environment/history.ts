@@ -98,6 +98,7 @@ export async function showHistory(
       lines.length === 0
         ? `${labelOf(session.environment)} has no such changes.`
         : aligned([["CHANGE", "WHEN", "WHO", "WHAT"], ...lines]),
+    rows: lines.map((line, at) => line.with(1, String(Changes[at]?.Date))),
     ...outcome,
   };
 }

@@ -84,6 +84,7 @@ export async function listAt(options: PastOptions, self: Command): Promise<Outpu
   return {
     json: { Environment: session.environment.name, At: isoDate(at), Variables },
     text: lines.length === 0 ? none : aligned(lines),
+    rows: Variables.map(({ Name, Value = "*****", Origin }) => [Name, Value, Origin]),
     isFailure: warnings.size > 0 || isAbsent(past),
     isUnmatched: isAbsent(past) && session.isEmpty,
   };
@@ -172,6 +173,7 @@ export async function diffAt(
   return {
     json: { At: isoDate(at), Differences },
     text: lines.length === 0 ? none : table,
+    rows: lines,
     isFailure: gaps.size + problems.length > 0 || (exitCode === true && lines.length > 0),
   };
 }

@@ -179,11 +179,14 @@ export async function diffEnvironments(
     const [left, right] = await Promise.all(sides.map((side) => cellOf(side, name, showValues)));
     Differences.push(...differenceOf(name, left, right));
   }
-  const hasErrors = Differences.some((row) => row.Error !== undefined);
+  // Someone who may only list an environment asks which names differ, and gets that answer.
+  const isAnswered = (row: Difference): boolean => !showValues && deniedSecret(row) !== undefined;
+  const hasErrors = Differences.some((row) => row.Error !== undefined && !isAnswered(row));
   const none = isPartial ? "No differences in what you may see." : "No differences.";
   return {
     json: { Differences },
     text: Differences.length === 0 ? none : tableOf(Differences, [one.name, other.name]),
+    rows: linesOf(Differences, [one.name, other.name]),
     isFailure: hasErrors || isPartial || (exitCode === true && Differences.length > 0),
   };
 }
@@ -220,31 +223,43 @@ function differenceOf(Name: string, left?: Cell, right?: Cell): Difference[] {
   return [{ ...row, Difference: "changed", ByReference }];
 }
 
-function tableOf(rows: readonly Difference[], [one, other]: Pair): string {
+function linesOf(rows: readonly Difference[], [one, other]: Pair): string[][] {
   const words = {
     "only left": `only in ${one}`,
     "only right": `only in ${other}`,
     changed: "differs",
     unreadable: "not compared",
   };
-  const lines = rows.map(({ Name, Difference, ByReference, Left, Right }) => [
+  return rows.map(({ Name, Difference, ByReference, Left, Right }) => [
     Name,
     Difference === "only right" ? "" : (Left ?? "*****"),
     Difference === "only left" ? "" : (Right ?? "*****"),
     ByReference ? "differs in what it refers to" : words[Difference],
   ]);
-  const table = aligned([["", one, other, ""], ...lines]);
-  return [table, ...explainUnreadable(rows)].join("\n");
 }
 
-/** Someone who may only list an environment would otherwise get one denial for each variable. */
-function explainUnreadable(rows: readonly Difference[]): readonly string[] {
-  const reasons = rows.flatMap(({ Name, Error }) => {
-    if (Error === undefined) return [];
-    const [, secret] = /^You may not read (\S+)\.$/.exec(Error) ?? [];
-    return secret === undefined
-      ? oneLine(`${Name}: ${Error}`)
-      : `You may not read the values in ${folderOf(secret)} that were not compared.`;
-  });
-  return reasons.length === 0 ? [] : ["", ...new Set(reasons)];
+/** Returns the secret that the caller may not read, if that is why a row was not compared. */
+function deniedSecret({ Error = "" }: Difference): string | undefined {
+  return /^You may not read (\S+)\.$/.exec(Error)?.[1];
+}
+
+/** The variables that the caller may not read are only counted, since they may be all of them. */
+function tableOf(rows: readonly Difference[], pair: Pair): string {
+  const shown = rows.filter((row) => deniedSecret(row) === undefined);
+  const denied = rows.flatMap((row) => deniedSecret(row) ?? []);
+  const reasons = [
+    ...shown.flatMap(({ Name, Error }) =>
+      Error === undefined ? [] : oneLine(`${Name}: ${Error}`),
+    ),
+    ...Array.from(
+      Map.groupBy(denied, folderOf),
+      ([folder, { length }]) =>
+        `You may not read the values in ${folder}, so ${length} ${length === 1 ? "was" : "were"} not compared.`,
+    ),
+  ];
+  const table =
+    shown.length === 0
+      ? "Both have the same names."
+      : aligned([["", ...pair, ""], ...linesOf(shown, pair)]);
+  return [table, ...(reasons.length > 0 ? ["", ...reasons] : [])].join("\n");
 }

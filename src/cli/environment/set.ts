@@ -148,7 +148,7 @@ async function rehearse(
 function requireWellFormed(
   given: readonly (readonly [string, string | undefined])[],
   bare: readonly string[],
-  { generate, keepValue, note, expires }: SetOptions,
+  { generate, keepValue, note, expires, plain }: SetOptions,
 ): void {
   const names = given.map(([name]) => name);
   const problems = {
@@ -162,7 +162,8 @@ function requireWellFormed(
       bare.length > 1 && !generate && !keepValue && !process.stdin.isTTY,
     "--generate needs a name without a value": generate && bare.length === 0,
     "--keep-value needs names without a value": keepValue && bare.length < names.length,
-    "--keep-value needs --note or --expires": keepValue && (note ?? expires) === undefined,
+    "--keep-value needs --note, --expires or --plain":
+      keepValue && (note ?? expires ?? plain) === undefined,
   };
   const [problem] = Object.entries(problems).find(([, isFound]) => isFound) ?? [];
   if (problem !== undefined) throw new UsageError(problem);
@@ -190,8 +191,8 @@ function planOf(session: Session, values: Values, options: SetOptions): Promise<
   const wanted = new Map<string, Wanted>();
   for (const [name, value] of values) {
     if (isSkipped(name, session, options)) continue;
-    const wish = options.keepValue ? { value: undefined, keepsValue: true } : { value, isSetting };
-    wanted.set(name, { ...wish, details });
+    const wish = options.keepValue ? { value: undefined, keepsValue: true } : { value };
+    wanted.set(name, { ...wish, isSetting, details });
   }
   const isTyped = (_id: string, name: string): boolean => options.piped?.includes(name) !== true;
   return planFor(session, wanted, { ...options, isTyped });

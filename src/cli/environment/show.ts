@@ -22,7 +22,11 @@ import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 
 /** `files` are the project's personal overrides. */
-function overridesOf(files: readonly EnvFile[], { folders }: Session, self: Command): EnvFile {
+export function overridesOf(
+  files: readonly EnvFile[],
+  { folders }: Session,
+  self: Command,
+): EnvFile {
   const [local] = applicableOverrides(files, folders, (warning) => {
     printWarning(warning, self);
   });
@@ -30,7 +34,10 @@ function overridesOf(files: readonly EnvFile[], { folders }: Session, self: Comm
 }
 
 /** Makes the values that refer to an overridden variable resolve to its override. */
-function applyOverrides(session: Session, { file, variables }: EnvFile): Map<string, Template> {
+export function applyOverrides(
+  session: Session,
+  { file, variables }: EnvFile,
+): Map<string, Template> {
   const overrides = new Map<string, Template>();
   for (const entry of Object.entries(variables)) {
     const template = inFolder(embedded(entry, `"${file}"`).template, session.home);
@@ -142,6 +149,7 @@ export async function list(
   return {
     json: { Environment: environment.name, Variables },
     text: lines.length === 0 ? `${labelOf(environment)} has no variables.` : aligned(lines),
+    rows: Variables.map(({ Name, Value = "*****", Origin }) => [Name, Value, Origin]),
     isFailure: hasGaps || problems.length > 0 || isUnmatched,
     isUnmatched,
   };

@@ -1,4 +1,6 @@
 // Runs a scan and reports it. The result is a success only if nothing was found and nothing missed.
+import { isVariableName } from "../../features/environments/shared/changes.ts";
+import { folderOf } from "../../contract/references.ts";
 import { fstatSync } from "node:fs";
 import { oneLine, withoutCredentials } from "../../base/terminal.ts";
 import { codeOf } from "../../client/call-errors.ts";
@@ -146,7 +148,13 @@ function markCommand(values: KnownValues, { secret, label, field }: Finding): st
   if ([...values.origins.values()].filter((all) => all.some(isCovered)).length > 1) {
     return undefined;
   }
-  return `  ${commandLine("secret update", secret, { tag: `${plainTag}=${field ?? "true"}` })}`;
+  const environment = folderOf(secret);
+  const name = secret.slice(environment.length);
+  const command =
+    field === undefined && isVariableName(name)
+      ? commandLine("set", name, { environment, keepValue: true, plain: true })
+      : commandLine("secret update", secret, { tag: `${plainTag}=${field ?? "true"}` });
+  return `  ${command}`;
 }
 
 const scopeHint = "Choose the secrets with --prefix, --secret or --readable-only.";

@@ -65,7 +65,11 @@ export async function list(options: Options, self: Command): Promise<Output> {
     ...causes,
     ...(first.allowed.length > 0 ? [describeAllowed(first.allowed)] : []),
   ];
-  return reply("ListSyncsResponse", { syncs, allowed: first.allowed }, lines.join("\n"));
+  return reply(
+    "ListSyncsResponse",
+    { syncs, allowed: first.allowed },
+    { text: lines.join("\n"), rows },
+  );
 }
 
 export async function showOne(name: string, options: Options, self: Command): Promise<Output> {

@@ -73,10 +73,10 @@ export interface CommandTable {
   "lease revoke": [[Word?], "secret" | "principal", "forget"];
   "console": [[], never, "printUrl"];
   "random-password": [[], "length" | "excludeCharacters", "excludeNumbers" | "excludePunctuation" | "excludeUppercase" | "excludeLowercase" | "includeSpace" | "anyTypes"];
-  "inject": [[Word?], "out" | "mode" | "owner", never];
+  "inject": [[Word?], "environment" | "out" | "mode" | "owner", never];
   "agent": [[], "config", never];
   "login": [[Word?], never, "tokenStdin" | "sso" | "noBrowser"];
-  "logout": [[], never, "all"];
+  "logout": [[], never, "all" | "everywhere"];
   "profile list": [[], never, never];
   "profile use": [[Word?], never, never];
   "profile delete": [[Word?], never, never];
@@ -93,7 +93,7 @@ export interface CommandTable {
   "access reject": [[Word?], never, never];
   "access end": [[Word?], never, never];
   "access aws-credentials": [[], never, never];
-  "access whoami": [[], never, never];
+  "access whoami": [[], never, "verbose"];
   "access people": [[Word?], never, never];
   "access reassign": [[Word?, Word?], "provider", "samePerson" | "dryRun" | "yes"];
   "access who-can": [[Word?], "action", "csv" | "localOnly"];
@@ -186,7 +186,7 @@ export interface CommandTable {
   "server auto": [[], "dataDir" | "advertise" | "region" | "account" | "members" | "clusterSecretFile" | "settings" | "zone" | "bootstrapUntil" | "restoreFrom" | "replaces" | "stopWait" | "listen" | "site" | "hostName" | "tlsCert" | "tlsKey" | "tlsCa" | "trustedProxy" | "backupTo" | "backupEvery" | "backupKeep" | "auditArchive" | "peer" | "logLevel" | "keyFile" | "keyProgram" | "passphraseFile", "preferLeader" | "noPreferLeader" | "noBackups" | "dev"];
   "server restore": [[Word?], "dataDir" | "advertise" | "listen" | "site" | "hostName" | "tlsCert" | "tlsKey" | "tlsCa" | "trustedProxy" | "backupTo" | "backupEvery" | "backupKeep" | "auditArchive" | "peer" | "logLevel" | "keyFile" | "keyProgram" | "passphraseFile" | "adminDir" | "unsealFile" | "unsealProgram" | "shares" | "threshold", "preferLeader" | "noPreferLeader" | "noBackups" | "dev" | "newKeys" | "passphrase"];
   "server run": [[], "config", "dev"];
-  "status": [[], "dataDir" | "config" | "socket" | "node", never];
+  "status": [[], "dataDir" | "config" | "socket" | "node", "verbose"];
   "doctor": [[], "config" | "dataDir" | "dismiss", "strict"];
   "webhook create": [[Word?], "url" | "urlFile" | "format" | "event" | "prefix" | "environment" | "trust" | "signingKeyFile", "inherited"];
   "webhook list": [[], never, never];

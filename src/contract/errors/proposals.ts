@@ -37,10 +37,12 @@ export const proposalErrors = {
     invalidState,
     ({ status }) => `The proposal is no longer pending: it was ${status}.`,
   ),
-  proposal_not_allowed: error<{ proposer: string }>(
+  proposal_not_allowed: error<{ proposer: string; sessionsEnded?: true }>(
     invalidState,
-    ({ proposer }) =>
-      `The proposal is no longer allowed: ${proposer} has lost the access that it needs.`,
+    ({ proposer, sessionsEnded }) =>
+      sessionsEnded
+        ? `The proposal ended with the sessions of ${proposer}, who can propose it again.`
+        : `The proposal is no longer allowed: ${proposer} has lost the access that it needs.`,
   ),
   own_proposal: error(
     accessDenied,

@@ -153,6 +153,9 @@ export function denialReason(
   }
 }
 
+/** More statements than this about other resources are only counted. */
+const maxAboutOthers = 3;
+
 /**
  * The decision, then one message for each statement that covers the action. Statements on other
  * actions are omitted, because they are many and do not help.
@@ -165,11 +168,16 @@ export function describeExplanation(
   const { action, resource } = request;
   const attempt = `${action}${resource === "*" ? "" : ` on ${resource}`}`;
   const onAction = considered.filter(({ misses }) => !misses.some(({ kind }) => kind === "action"));
+  const elsewhere = onAction.filter(({ misses }) => misses.some(({ kind }) => kind === "resource"));
+  const omitted = new Set(elsewhere.length > maxAboutOthers ? elsewhere : []);
   return [
     decision.allowed
       ? `${who} may call ${attempt}.`
       : `${who} may not call ${attempt}, ${denialReason(decision, action)}.`,
-    ...onAction.map((each) => describeStatement(each, request)),
+    ...onAction.flatMap((each) => (omitted.has(each) ? [] : describeStatement(each, request))),
+    ...(omitted.size > 0
+      ? [`${omitted.size} statements allow or deny it only on other resources.`]
+      : []),
     ...(onAction.length === 0 ? [`No policy statement applies to ${action}.`] : []),
   ];
 }

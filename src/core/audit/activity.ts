@@ -85,9 +85,7 @@ function activityOf(event: AuditEvent, filter: ActivityFilter): Activity | undef
   const applied = filter.view === "exposure" ? appliedIn(event, filter) : undefined;
   if (applied !== undefined) return applied;
   if (filter.view === "exposure" && isSetUpBy(identity, filter)) {
-    // Holdfast itself makes a sync's calls, but unlike a rotation it hands the values out.
-    const call = { ...event, userIdentity: { ...identity, invokedBy: undefined } };
-    const seen = readIn(call) ?? writeIn(call);
+    const seen = readIn(event) ?? writeIn(event);
     return seen && { ...seen, operation: event.eventName, principal, through: identity.personName };
   }
   const detail = isBy(identity, principal, filter) ? views[filter.view](event, filter) : undefined;
@@ -183,12 +181,12 @@ function readIn(event: AuditEvent): ReturnType<View> {
 /** The record's resource is the environment or its definition. A list of folders has none. */
 function environmentReadIn(event: AuditEvent): ReturnType<View> {
   const { eventName, errorCode, resources, requestParameters, additionalEventData } = event;
-  if (eventName !== "GetEnvironment" || errorCode !== undefined || !resources) return undefined;
-  if (!returnsValues(textOr(requestParameters?.["view"]))) return undefined;
-  return {
-    target: folderOf(secretIn(event) ?? ""),
-    id: textOr(additionalEventData?.["versionId"]),
-  };
+  if (errorCode !== undefined || !resources) return undefined;
+  const view = textOr(requestParameters?.["view"]);
+  const target = folderOf(secretIn(event) ?? "");
+  if (eventName === "GetPastEnvironment" && view === "values") return { target, id: "past" };
+  if (eventName !== "GetEnvironment" || !returnsValues(view)) return undefined;
+  return { target, id: textOr(additionalEventData?.["versionId"]) };
 }
 
 function proposalIn(event: AuditEvent): ReturnType<View> {
@@ -211,11 +209,15 @@ function writeIn(event: AuditEvent): ReturnType<View> {
     : versionIn(event, responseElements?.["versionId"]);
 }
 
-/** A rotation reads and writes as the principal that configured it, which sees nothing. */
+/**
+ * A rotation reads and writes as the principal that configured it, which sees nothing. Holdfast
+ * itself makes a sync's calls too, but a sync hands the values out.
+ */
 function versionIn(event: AuditEvent, id: unknown): ReturnType<View> {
   const target = secretIn(event);
-  const isSeen = event.userIdentity.invokedBy === undefined && target !== undefined;
-  return isSeen && typeof id === "string" ? { target, id } : undefined;
+  const { invokedBy, personName } = event.userIdentity;
+  const isSeen = invokedBy === undefined || personName?.startsWith("sync ") === true;
+  return isSeen && target !== undefined && typeof id === "string" ? { target, id } : undefined;
 }
 
 function secretIn({ resources, requestParameters }: AuditEvent): string | undefined {

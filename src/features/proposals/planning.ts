@@ -92,6 +92,12 @@ export function silently(call: OperationCall): OperationCall {
   return callWith(call, { deps: { ...call.deps, authorize, isSimulated: true } });
 }
 
+/** Sessions are ended when one may have been stolen, so the thief's proposal must end too. */
+function hasEndedSessions({ deps }: OperationCall, proposal: StoredProposal): boolean {
+  const principal = decodePrincipal(proposal.proposer);
+  return sessionsEndedOf(principal, deps.access.known) !== proposal.sessionsEnded;
+}
+
 /** Undefined once they could no longer propose it. A session that has merely ended still counts. */
 function proposerOf(call: OperationCall, proposal: StoredProposal): OperationCall | undefined {
   const [{ known }, { requestId, deadlineMs }] = [call.deps.access, call.caller];
@@ -101,7 +107,7 @@ function proposerOf(call: OperationCall, proposal: StoredProposal): OperationCal
   const { session, person } = principal;
   const signIn = { binding: session?.signIn?.binding };
   const hasLeft =
-    sessionsEndedOf(principal, known) !== proposal.sessionsEnded ||
+    hasEndedSessions(call, proposal) ||
     isPersonRevoked(person, known) ||
     (session !== undefined && isSessionRevoked({ ...session, signIn }, known)) ||
     !isMet(proposer, toPropose(proposer, proposal.targets)) ||
@@ -116,7 +122,10 @@ export async function planApproval(
   batch: Batch,
 ): Promise<Plan> {
   const notAllowed = (): RefusedError =>
-    refuseCall("proposal_not_allowed", { proposer: proposal.proposed?.name ?? "" });
+    refuseCall("proposal_not_allowed", {
+      proposer: proposal.proposed?.name ?? "",
+      ...(hasEndedSessions(call, proposal) && { sessionsEnded: true }),
+    });
   const proposer = proposerOf(call, proposal);
   if (proposer === undefined) throw notAllowed();
   // An inner folder may have become an environment since.

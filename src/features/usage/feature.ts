@@ -1,6 +1,6 @@
 // Counts of calls and of secrets, and the secrets that nobody reads.
 import { getUsage, listUnusedSecrets, noteUsage } from "./handlers.ts";
-import { type RequirementTable, onRegion } from "../../core/services/requirements.ts";
+import { type RequirementTable, onListing, onRegion } from "../../core/services/requirements.ts";
 import { ownedByNode } from "../../core/services/node-caller.ts";
 import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
 import { search } from "../search/feature.ts";
@@ -17,7 +17,7 @@ export const usageHandlers = {
 
 const requirements: RequirementTable<keyof typeof usageHandlers> = {
   GetUsage: onRegion,
-  ListUnusedSecrets: onRegion,
+  ListUnusedSecrets: onListing,
   // The ID of a batch starts with the ID of the node that owns it.
   NoteUsage: (scope, { id }) => ownedByNode(scope, id?.split("/")[0], id),
 };

@@ -20,6 +20,14 @@ function sentences(policies: AccessPolicies): readonly string[] {
 }
 
 describe("an explanation", () => {
+  it("only counts many statements about other resources", () => {
+    const elsewhere = Array.from({ length: 4 }, () => ({ ...allow, Resource: resourceArn }));
+
+    assert.deepEqual(sentences({ identity: [attached("identity", ...elsewhere)] }).slice(1), [
+      "4 statements allow or deny it only on other resources.",
+    ]);
+  });
+
   it("names the statement that allows", () => {
     const identity = [attached("identity", other, { ...allow, Sid: "Read" })];
 

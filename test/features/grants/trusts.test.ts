@@ -58,10 +58,31 @@ describe("a service token that trusts a workload", () => {
     assert.deepEqual(await t.readable(await signIn()), production);
   });
 
+  it("covers a folder inside it, unless that has its own trust, even an ended one", async () => {
+    const inner = { folder: "shop/prod/pci/" };
+    await create();
+    assert.deepEqual(await t.readable((await enter(inner)).caller ?? assert.fail()), production);
+
+    await create({ prefix: inner.folder, lifetimeSeconds: 60 });
+    t.node.clock.advance(dayMs);
+    assert.deepEqual(await enter(inner), rejected);
+  });
+
+  it("keeps its one folder if an earlier release has stored it", async () => {
+    await create();
+    const { known } = t.node.parts.access;
+    const find = known.trust.bind(known);
+    known.trust = (id) => {
+      const trust = find(id);
+      return trust && { ...trust, coversSubfolders: undefined };
+    };
+    assert.deepEqual(await enter({ folder: "shop/prod/pci/" }), rejected);
+    assert.deepEqual(await t.readable(await signIn()), production);
+  });
+
   for (const [what, job] of Object.entries({
     "no folder, although it is the only trust": { folder: undefined },
     "the folder around it": { folder: "shop/" },
-    "a folder inside it": { folder: "shop/prod/pci/" },
     "a folder that does not exist": { folder: "other/" },
     "a longer subject": { subject: `${subject}2` },
     "the subject in another case": { subject: subject.toUpperCase() },

@@ -33,6 +33,27 @@ describe("a read of a service token", () => {
   }
 });
 
+describe("a read that Holdfast itself makes", () => {
+  for (const [personName, count] of [
+    ["sync web of shop/prod/", 1],
+    ["service token deploy of shop/prod/", 0],
+  ] as const) {
+    it(`gives ${count} readers if it is for the ${personName}`, () => {
+      const counter = new ActivityCounter({ view: "reads", secretName: "shop/prod/KEY" });
+      const arn = "arn:aws:iam::000000000000:user/service-token-1";
+      const event = {
+        eventTime: "2026-01-01T00:00:00.000Z",
+        eventName: "GetSecretValue",
+        userIdentity: { arn, personName, invokedBy: "secretsmanager.amazonaws.com" },
+        requestParameters: { secretId: "shop/prod/KEY" },
+        additionalEventData: { versionId: "v1" },
+      };
+      assert.ok(counter.add(JSON.stringify(event)));
+      assert.equal(counter.rows.length, count);
+    });
+  }
+});
+
 describe("the creator of a sync", () => {
   it("has left only once they are offboarded, by subject and by address", async () => {
     const t = await team();

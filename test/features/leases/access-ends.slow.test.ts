@@ -241,7 +241,7 @@ describe("the logins of a holder whose access ends", () => {
     await node.client.putPolicy({ holder: "user/dana", ...policy });
 
     const denial = await dana.says(1, "lease update app/db");
-    const [explain = ""] = /access explain [\w/-]+/.exec(denial) ?? [];
+    const explain = `access explain ${/by its ID, ([\w/-]+)/.exec(denial)?.[1]}`;
 
     assert.match(denial, /no grant on <superuser>, and this needs read/);
     assert.doesNotMatch(denial + (await dana.says(0, explain)), /root/);

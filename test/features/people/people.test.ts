@@ -372,6 +372,8 @@ describe("a person", () => {
         /Nobody in .* Did you mean company:group\/developers\?/,
       );
       assert.equal(await warningsOf(dana), "");
+      assert.doesNotMatch(await warningsOf("company:person/dirk@example.com"), /Did you mean/);
+      assert.match(await warningsOf("company:person/dana@exmaple.com"), /Did you mean/);
       assert.deepEqual(await reads("00u2", "dnaa@example.com"), everything);
     });
 

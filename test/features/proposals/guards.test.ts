@@ -298,6 +298,7 @@ describe("a decision on a proposal", () => {
     const [first, second] = [await propose(), await propose([usual], await shop.user())];
     duringListing(shop.group.view, () => shop.call("EndSessions", { principal: nameOf(ann) }));
     await assertRefused(approve(first), "proposal_not_allowed");
+    await assert.rejects(approve(first), /ended with the sessions of .*, who can propose it again/);
     duringListing(shop.group.view, async () => {
       shop.clock.leap(7 * dayMs);
     });

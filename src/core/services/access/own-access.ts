@@ -2,12 +2,13 @@
 import { optionalTime, type EpochMs } from "../../../base/ids.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
 import { keyOf, prefixText } from "../../access/grant-scope.ts";
-import type { Principal } from "../../access/principal.ts";
+import { foldedAddress, type Principal } from "../../access/principal.ts";
 import { effectivePolicies } from "../authorization/effective-policies.ts";
 import { byAddress, holderNamesOf, requesterName } from "../authorization/grant-holders.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
 import { identityExpiry } from "../authorization/outside-identity.ts";
 import type { OperationCall } from "../operation-call.ts";
+import type { CallerInState } from "../requirements.ts";
 
 const groupForm = /^(?:[^:/]+:)?group\//;
 
@@ -38,6 +39,20 @@ export function ownAccess({
     grants: all.sort((one, other) => one.prefix.localeCompare(other.prefix, "en")),
     sessionEndDate: optionalTime(sessionEnd(known, principal)),
   };
+}
+
+/** Whether `holder` names the caller: their own user or role, or their single sign-on. */
+export function isOwnHolder(
+  { caller: { principal }, deps }: CallerInState,
+  holder: string,
+): boolean {
+  if (principal.kind !== "user" && principal.kind !== "session") return false;
+  const names = holderNamesOf(deps.access.known.records, principal);
+  // A person who signs on is not the role that all their colleagues share.
+  const own = principal.session?.person?.signOn ? names.slice(1) : names;
+  return (
+    !groupForm.test(holder) && own.some((name) => foldedAddress(name) === foldedAddress(holder))
+  );
 }
 
 /** Lists the folders and secrets that shares open to the caller. */

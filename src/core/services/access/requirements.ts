@@ -1,4 +1,8 @@
 // The permissions for operations on principals, policies, credentials, sessions and providers.
+import { isOwnHolder } from "./own-access.ts";
+import { ownGrantOf } from "./held-grants.ts";
+import { hasSessionPolicy } from "../../access/principal.ts";
+import { folderPrefix } from "../../../base/folder-prefix.ts";
 import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { iamName } from "../../../base/arn.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
@@ -53,6 +57,31 @@ function onPrincipal(
   { principal }: { readonly principal?: string },
 ): readonly Permission[] {
   return [onEntity(scope, entity(scope, "principal", principal))];
+}
+
+/** A person may end their own sessions. A role's sessions belong to all who assume it. */
+function toEndSessions(
+  scope: Scope,
+  { principal = "", subject }: PartialRequest<"EndSessions">,
+): readonly Permission[] {
+  const target = entity(
+    scope,
+    subject === undefined ? "principal" : "provider",
+    principal || undefined,
+  );
+  const isOwn =
+    target !== undefined &&
+    target.kind !== "role" &&
+    !hasSessionPolicy(scope.caller.principal) &&
+    isOwnHolder(
+      scope,
+      subject === undefined ? entityId(target) : `${target.name}:person/${subject}`,
+    );
+  const permissions =
+    subject === undefined
+      ? [onEntity(scope, target)]
+      : onProvider(scope, { provider: principal || undefined });
+  return isOwn ? permissions.map(unlessDenied) : permissions;
 }
 
 function* toGrantToPrincipal(
@@ -289,10 +318,7 @@ export const accessRequirements: RequirementTable<Exclude<AccessOperationName, C
           : request,
       );
     },
-    EndSessions: (scope, request) =>
-      request.subject === undefined
-        ? onPrincipal(scope, request)
-        : onProvider(scope, { provider: request.principal }),
+    EndSessions: toEndSessions,
     GetSignOnCredentials: (scope) => [unlessDenied(own(scope))],
     PutIdentityProvider: putIdentityProvider,
     DescribeIdentityProvider: onProvider,
@@ -315,12 +341,15 @@ export const accessRequirements: RequirementTable<Exclude<AccessOperationName, C
     ReleaseSecret: releaseSecret,
     ExplainDecision: onRegion,
     CheckPermissions: nothing,
-    TestAccess: (scope, { principal }) => {
+    TestAccess: (scope, { principal, action = ":", resource = "*" }) => {
       const provider = providerOfHolder(principal ?? "");
       const target =
         provider === undefined
           ? entity(scope, /(?:^|:)group\//.test(principal ?? "") ? "group" : "principal", principal)
           : entity(scope, "provider", `provider/${provider}`);
-      return [onEntity(scope, target)];
+      const isTheirs =
+        !action.includes(":") &&
+        (isOwnHolder(scope, principal ?? "") || ownGrantOf(scope, folderPrefix(resource) ?? ""));
+      return [isTheirs ? unlessDenied(onEntity(scope, target)) : onEntity(scope, target)];
     },
   };

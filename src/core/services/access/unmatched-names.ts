@@ -33,7 +33,14 @@ async function knownNames({ deps }: CallerInState, providerName: string) {
 
 function nearMatch(call: CallerInState, holder: string, known: Iterable<string>): string {
   const start = holder.slice(0, holder.indexOf("/") + 1);
-  const near = maySeePeople(call) && closestWord(holder.slice(start.length), known);
+  const typed = holder.slice(start.length);
+  // Colleagues share their domain, so it must not make two short names look alike.
+  const [mailbox = "", domain] = typed.split("@");
+  const isNear = (name: string): boolean =>
+    domain === undefined ||
+    closestWord(mailbox, name.split("@", 1)) !== undefined ||
+    name.startsWith(`${mailbox}@`);
+  const near = maySeePeople(call) && closestWord(typed, [...known].filter(isNear));
   return near ? ` Did you mean ${start}${near}?` : "";
 }
 

@@ -1,9 +1,11 @@
 // A trust lets a workload act as a service token without a stored credential.
 //
-// The workload presents its platform's OIDC token and names a folder. The node looks up exactly
-// that provider, subject and folder, so trusts never compete. Suppose the owner of `lib/` trusts
-// the pipeline of `shop/`. That pipeline names `shop/prod/`, and never meets the trust of `lib/`. A
-// caller that names no folder meets none at all, and neither does one that a binding matches.
+// The workload presents its platform's OIDC token and names a folder. The node takes the trust of
+// that provider and subject in that folder, or else in the nearest folder above it. Suppose the
+// owner of `lib/` trusts the pipeline of `shop/`. That pipeline names `shop/prod/`, and never meets
+// the trust of `lib/`. A caller that names no folder meets none at all, and neither does one that a
+// binding matches.
+import { folderOf } from "../../../contract/references.ts";
 import type { EpochMs } from "../../../base/ids.ts";
 import type { IdentityProvider, Trust, TrustedWorkload } from "../../../generated/record-types.ts";
 import { nameServiceToken, type Principal } from "../../access/principal.ts";
@@ -42,7 +44,20 @@ export function judgeTrust(
   return isSame && isOpenToOwners(provider, known) ? "active" : "stopped";
 }
 
-/** Returns the service token of exactly this folder that trusts the workload, if it works now. */
+/**
+ * The nearest trust decides even if it has ended. Otherwise the end of a trust to read
+ * `shop/prod/` would give its workload whatever a trust on `shop/` allows.
+ */
+function findNearestTrust(workload: TrustedWorkload, folder: string, known: Known) {
+  for (let each = folder; each !== ""; each = folderOf(each.slice(0, -1))) {
+    const id = toTrustId(workload, each);
+    const trust = known.trust(id);
+    if (trust && (each === folder || trust.coversSubfolders)) return { id, trust };
+  }
+  return undefined;
+}
+
+/** Returns the service token that trusts the workload in this folder, if it works now. */
 export function findTrustingPrincipal(
   identity: OutsideIdentity,
   folder: string,
@@ -54,9 +69,9 @@ export function findTrustingPrincipal(
   if (subject === undefined || another !== undefined) return undefined;
   // A binding that is tied or disabled counts too: disabling a role must lock its workloads out.
   if (bestBindings(identity, known).length > 0) return undefined;
-  const id = toTrustId({ provider: provider.name, subject }, folder);
-  const trust = known.trust(id);
-  if (trust === undefined || judgeTrust(trust, known, now) !== "active") return undefined;
+  const nearest = findNearestTrust({ provider: provider.name, subject }, folder, known);
+  if (nearest === undefined || judgeTrust(nearest.trust, known, now) !== "active") return undefined;
+  const { id, trust } = nearest;
   const user = known.principal(trust.principal)?.record;
   if (user?.uniqueId !== trust.uniqueId || user.disabled || !user.serviceToken) return undefined;
   const person = { issuer: issuerOf(provider), subject, ...claimedNames(known, identity) };

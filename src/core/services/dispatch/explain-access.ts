@@ -20,6 +20,14 @@ import { enforce, isDenial } from "../requirements.ts";
 import { WorkSlices } from "../work-slices.ts";
 import { planAll } from "../secrets/batch-change.ts";
 import { addressedCaller } from "../regions/stand-in.ts";
+import { definitionName } from "../../../contract/environment-definition.ts";
+import {
+  explainLevel,
+  hasLevel,
+  parseLevelQuestion,
+  type LevelOutcome,
+  type LevelQuestion,
+} from "./explain-level.ts";
 import { operationOf, simulatedRequest, type AccessQuery } from "./simulated-request.ts";
 import { unqualified } from "../../access/secret-actions.ts";
 import { holderName, needHolder } from "../access/holder-names.ts";
@@ -47,6 +55,12 @@ export const testAccess: Handler<"TestAccess"> = async (call, query) => {
   const holder = holderName(call, query.principal);
   const { name } = needHolder(call, known.records, query.principal);
   const notes = await unmatchedHolders(call, [holder]);
+  if (!query.action.includes(":")) {
+    const question = parseLevelQuestion(holder, query);
+    const { principal, outcome } = await testLevel(call, callersNamed(call.deps, name), question);
+    const sentence = explainLevel(call, question, principal, outcome);
+    return { allowed: outcome === "allowed", reasons: [...notes, sentence] };
+  }
   const results = [];
   for (const principal of callersNamed(call.deps, name)) {
     const isDisabled = typeof effectivePolicies(principal, known, clock.now()) === "string";
@@ -57,6 +71,25 @@ export const testAccess: Handler<"TestAccess"> = async (call, query) => {
   const { allowed, reasons } = results.find((each) => each.allowed) ?? results[0] ?? unbound;
   return { allowed, reasons: [...notes, ...reasons] };
 };
+
+async function testLevel(
+  call: OperationCall,
+  principals: readonly Principal[],
+  question: LevelQuestion,
+): Promise<{ readonly principal: Principal | undefined; readonly outcome: LevelOutcome }> {
+  const { requestId, deadlineMs } = call.caller;
+  for (const principal of principals) {
+    const theirs = callWith(call, { caller: { principal, requestId, deadlineMs } });
+    if (!hasLevel(theirs, question)) continue;
+    const read = { action: "secretsmanager:GetSecretValue", resource: question.prefix };
+    const isEnvironment =
+      call.deps.group.view.secret(definitionName(question.prefix)) !== undefined;
+    const isShort =
+      question.level === "read" && isEnvironment && (await simulate(theirs, read, () => undefined));
+    return { principal, outcome: isShort ? "sources" : "allowed" };
+  }
+  return { principal: principals[0], outcome: "denied" };
+}
 
 async function tested(call: OperationCall, principal: Principal, query: AccessQuery) {
   const { arn } = principal;

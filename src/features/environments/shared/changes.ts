@@ -73,7 +73,7 @@ export interface Wanted {
   readonly protection?: Protection;
   /** The variable's secret gets this note and this expiry date, even if its value stays. */
   readonly details?: Details | undefined;
-  /** If this is true, only `details` is applied. The value need not have been read. */
+  /** If this is true, only `details` and `isSetting` apply. The value need not have been read. */
   readonly keepsValue?: boolean;
   /** Only a reference is spelled differently, so the secret keeps its mark and its expiry date. */
   readonly isRewritten?: boolean;
@@ -223,6 +223,10 @@ class Planner {
   #setDetails(name: string, wanted: Wanted): Step {
     const current = this.#variables.get(name);
     if (current === undefined) return cannot(name, "there is no such variable", "missing");
+    const isWhole = current.key === undefined && current.prefix === this.#folder.prefix;
+    if (wanted.isSetting && !isWhole && !isSetting(current)) {
+      return cannot(name, `it comes from ${current.secret.name}; mark that, or give a value here`);
+    }
     return this.#rejectSharedDetails(current, wanted) ?? this.#keepValue(current, wanted);
   }
 
@@ -279,8 +283,8 @@ class Planner {
       return cannot(name, `set its note or expiry in the shared folder ${prefix}`);
     }
     const mark = chooseMark(name, wanted, secret.mark, this.#choices);
-    const becomesSetting =
-      !wanted.keepsValue && !wasSetting && key === undefined && mark !== undefined;
+    const mayMark = !wanted.keepsValue || wanted.isSetting === true;
+    const becomesSetting = mayMark && !wasSetting && key === undefined && mark !== undefined;
     const mayCopy = this.#choices.editsDetails === true && key === undefined;
     const details =
       wanted.details ?? (mayCopy ? detailsOfEqualCopy(secret, wanted.like?.secret) : undefined);

@@ -128,15 +128,15 @@ function changeBetween(before: FolderSecret | undefined, after: FolderSecret): S
   // As `expectedVersionId`, the empty string requires that the secret has no current version.
   const expectedVersionId = before?.versionId ?? "";
   if (after.isDeleted === true) return { name, action: "delete", expectedVersionId };
+  const hasNewMark = mark !== undefined && mark !== before?.mark;
+  const tags = hasNewMark ? [{ key: plainTag, value: mark }] : [];
   // Only the metadata of a secret that was not read can change.
   if (value === undefined) {
     assert(before !== undefined, "a new secret has a value");
-    return { name, action: "update", expectedVersionId };
+    return { name, action: "update", expectedVersionId, ...(hasNewMark && { tags }) };
   }
 
   const version = storedValue(value);
-  const hasNewMark = mark !== undefined && mark !== before?.mark;
-  const tags = hasNewMark ? [{ key: plainTag, value: mark }] : [];
   if (before === undefined) return { name, action: "create", versions: [version], tags, kmsKeyId };
 
   const keepsValue = before.value !== undefined && isSameValue(storedValue(before.value), version);

@@ -1,5 +1,6 @@
 // Creates, lists, renews and revokes service tokens. Each change is one batch of records, so a
 // token never exists without its user, its grant, and a credential or a trust.
+import { supportsInEveryRegion } from "../../../core/services/regions/linked-levels.ts";
 import { epochMs, optionalTime } from "../../../base/ids.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
@@ -48,6 +49,7 @@ const createServiceToken: Handler<"CreateServiceToken"> = async (call, request) 
   const workload = await parseWorkload(call, request);
   const lifetimeSeconds = workload ? 0 : (request.lifetimeSeconds ?? 90 * daySeconds);
   await requireRoom(call, folder);
+  const coversSubfolders = await supportsInEveryRegion(call.deps.group.view, "widerTrusts");
   const principal = `user/${toUserName(folder, name)}`;
   const credential = workload ? undefined : mintCredential(call, { principal, folder, kind });
   const { grant, serviceToken } = await changeShared(call, (records, setting) => {
@@ -63,7 +65,11 @@ const createServiceToken: Handler<"CreateServiceToken"> = async (call, request) 
     const { user, grant: added } = addTokenUser(call, records, setting, { ...terms, level });
     credential?.add(records, setting.now, lifetimeSeconds);
     if (workload !== undefined) {
-      addTrust(call, records, user, { ...workload, lifetimeSeconds: request.lifetimeSeconds });
+      addTrust(call, records, user, {
+        ...workload,
+        lifetimeSeconds: request.lifetimeSeconds,
+        coversSubfolders,
+      });
     }
     return {
       grant: added,

@@ -68,7 +68,10 @@ export function addTrust(
   call: OperationCall,
   records: PlannedRecords,
   user: TokenUser,
-  terms: TrustedWorkload & { readonly lifetimeSeconds: number | undefined },
+  terms: TrustedWorkload & {
+    readonly lifetimeSeconds: number | undefined;
+    readonly coversSubfolders: boolean;
+  },
 ): void {
   const { folder } = user.serviceToken;
   const { lifetimeSeconds } = terms;
@@ -93,6 +96,7 @@ export function addTrust(
     createdAt: user.createdAt,
     expiresAt: lifetimeSeconds && user.createdAt + lifetimeSeconds * 1_000,
     creator: toReceiver(call, folder),
+    coversSubfolders: terms.coversSubfolders || undefined,
   });
 }
 

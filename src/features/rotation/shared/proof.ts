@@ -159,7 +159,10 @@ class Prover {
       this.#rejectUnlessAccepted(name, problem, advice);
       return;
     }
-    if (this.#openedDatabase(login) !== this.#openedDatabase(rotated)) {
+    if (
+      !this.#isPartOfUrl(login) &&
+      this.#openedDatabase(login) !== this.#openedDatabase(rotated)
+    ) {
       const advice = "Name its database, independently of the user.";
       this.#reject(name, "would open another database after a rotation", advice);
     }
@@ -180,6 +183,19 @@ class Prover {
       const wasOutdated = original[part]?.value !== converted[part]?.value;
       if (wasOutdated || original[part]?.urlPart === "user") return true;
       return textAt(this.#before, original[part]) === textAt(this.#afterSetup, converted[part]);
+    });
+  }
+
+  /** DB_PASSWORD beside DB_USER and DB_HOST looks like a login, even if only a URL uses them. */
+  #isPartOfUrl({ variable }: Login): boolean {
+    const { variables } = this.#before;
+    const part = variables.get(variable)?.secret.name ?? "";
+    return this.#ownLogins.some((other) => {
+      const url = variables.get(other.variable);
+      if (url === undefined || url.secret.name === part || other.database === undefined) {
+        return false;
+      }
+      return this.#before.trace({ secretId: url.secret.name, key: url.key }).sources.includes(part);
     });
   }
 

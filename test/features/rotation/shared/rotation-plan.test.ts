@@ -239,6 +239,14 @@ describe("the plan of a rotation set-up", () => {
     assert.deepEqual(written, ["#password|url", "#password", "PASS", "#password"]);
   });
 
+  it("takes the parts of a URL that names its database for no login of their own", async () => {
+    const own = { DB_HOST: "127.0.0.1", DB_USER: "app", DB_PASSWORD: password };
+    const DB_URL = urlOf(`${to("DB_USER")}:${to("DB_PASSWORD")}`, `${to("DB_HOST")}/shop`);
+
+    await assert.doesNotReject(planFor({ ...own, DB_URL }, alternating));
+    await assert.rejects(planFor(own, alternating), /another database/);
+  });
+
   it("reports a stale password, and what it could not check", async () => {
     const values = {
       ROTATED: loginOf({ password: "new" }),

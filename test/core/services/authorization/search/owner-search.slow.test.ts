@@ -20,6 +20,7 @@ const cases = {
   CreateWebhook: ["yes", "no: manager", "no: another's prefix", "no: every secret"],
   DeleteWebhook: ["yes", "no: manager", "no: another's prefix"],
   ListWebhooks: ["some"],
+  TestAccess: ["yes: themselves", "yes: owner", "no"],
   GetSecretValue: ["yes", "yes: share", "no", "no: Deny"],
   token: [
     "write yes",

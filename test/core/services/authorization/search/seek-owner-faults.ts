@@ -60,6 +60,7 @@ class Play {
   readonly #tokens = new Set<ServiceToken>();
   /** The prefixes of each webhook, by its name. */
   readonly #webhooks = new Map<string, readonly string[]>();
+  #questions = 0;
 
   constructor(region: Region, chance: Chance, counts: Record<string, number>) {
     this.region = region;
@@ -124,6 +125,32 @@ class Play {
     ])();
     for (const person of this.#people) await this.#compareRights("person", person);
     for (const each of this.#tokens) await this.#compareRights("token", each);
+    await this.#ask(by);
+  }
+
+  /** Questions change nothing, so they go round in turn, and leave the random draws alone. */
+  async #ask(by: Actor): Promise<void> {
+    const turn = (this.#questions += 1);
+    const about = this.#people[turn % this.#people.length] ?? assert.fail();
+    const resource = folders[Math.floor(turn / 3) % folders.length] ?? assert.fail();
+    const action = (["list", "read", "write", "manage", "own"] as const)[turn % 5] ?? assert.fail();
+    const isOwner = this.#model.owning(by, [resource]) === "yes";
+    const verdict = about === by ? "yes: themselves" : isOwner ? "yes: owner" : "no";
+    const request = { principal: about.who, action, resource };
+    const response = await this.#attempt(by, { name: "TestAccess", request }, verdict);
+    if (response !== undefined) {
+      const has = this.#model.access({ ...about, denied: undefined }, action, resource);
+      assert.equal(response["allowed"], has.startsWith("yes"), JSON.stringify([request, response]));
+      const named = String(response["reasons"]).match(/(?:shop|lib)\/[\w/]*/g) ?? [];
+      const mayKnow = (folder: string) =>
+        folder === resource || this.#model.owning(by, [folder]) !== "no";
+      assert.ok(about === by || named.every(mayKnow), String(response["reasons"]));
+    }
+    const simulation = { ...request, action: "secretsmanager:GetSecretValue" };
+    await this.#attempt(by, { name: "TestAccess", request: simulation }, "no");
+    if (about !== by) {
+      await this.#attempt(by, { name: "EndSessions", request: { principal: about.who } }, "no");
+    }
   }
 
   #drawGrant(holder: string): Grant {

@@ -217,6 +217,11 @@ class Play {
     );
   }
 
+  #findNearest(job: Job): Trust | undefined {
+    const around = folders.filter((each) => job.folder?.startsWith(each));
+    return around.flatMap((folder) => this.#find({ ...job, folder }) ?? []).at(-1);
+  }
+
   #judge(trust: Trust): string {
     const { provider } = trust;
     if (!this.#trusts.has(trust)) return "no: revoked";
@@ -230,7 +235,7 @@ class Play {
 
   /** Returns the verdict, and the principal as which the job acts. */
   #predict(job: Job, { bindings }: Provider): readonly [string, string | undefined] {
-    const trust = this.#find(job);
+    const trust = this.#findNearest(job);
     const bound = bindings.filter(({ subject }) => subject === job.subject);
     const [role, other] = new Set(bound.map((each) => each.role));
     const prefix = trust !== undefined && this.#judge(trust) === "yes" ? "overruled by " : "";
@@ -252,10 +257,11 @@ class Play {
     const { caller } = await this.#entrance.enter(presented);
     const actual = caller?.arn.replace(/.*:/, "");
     assert.equal(actual, who, `The model says "${verdict}" to ${JSON.stringify(job)}`);
-    const trust = this.#find(job);
+    const trust = this.#findNearest(job);
     if (caller === undefined || trust === undefined || verdict !== "yes") return;
     const inside = secrets.filter((each) => each.startsWith(trust.folder));
     assert.deepEqual(await this.#readable(caller), inside, `The reach of ${trust.name}`);
+    if (trust.folder !== job.folder) this.#count("job yes: in a subfolder");
     this.#earlier.push([trust, caller]);
   }
 

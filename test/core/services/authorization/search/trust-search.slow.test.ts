@@ -8,7 +8,7 @@ const cases = {
   job: [
     ...["yes", "no trust", "no: provider deleted", "no: single sign-on", "no: closed"],
     ...["no: another issuer", "no: expired", "no: disabled", "overruled by a binding"],
-    ...["overruled by tied bindings", "overruled by a disabled binding"],
+    ...["overruled by tied bindings", "overruled by a disabled binding", "yes: in a subfolder"],
   ],
 };
 

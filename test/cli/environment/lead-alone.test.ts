@@ -1,0 +1,106 @@
+// What a lead and a developer finish without an administrator.
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "mocha";
+import { storeAll } from "../../support/defined-environment.ts";
+import { MovableClock } from "../../support/movable-clock.ts";
+import { startDevNode, type DevNode } from "../dev-node.ts";
+import { Workspace } from "./workspace.ts";
+
+describe("without an administrator", () => {
+  const clock = new MovableClock();
+  let node: DevNode;
+  let lead: Workspace;
+  let dev: Workspace;
+  let app: string;
+
+  async function run(by: Workspace, line: string, stdin = "") {
+    const { exitCode, stdout, stderr } = await by.type(line, { cwd: undefined, stdin });
+    return { exitCode, stdout: stdout.replaceAll(app, "APP"), stderr };
+  }
+
+  before(async () => {
+    node = await startDevNode({ clock });
+    const admin = Workspace.project(node);
+    ({ app } = admin);
+    await storeAll(node.client, {
+      [`${app}/base/HOST`]: "db",
+      [`${app}/dev/.environment`]: { include: [`${app}/base/`] },
+      [`${app}/dev/KEY`]: "one",
+      [`${app}/dev/ONLY_DEV`]: "two",
+      [`${app}/prod/.environment`]: {},
+      [`${app}/prod/KEY`]: "three",
+      [`${app}/prod/URL`]: "key={{holdfast:./KEY}}",
+      "other/prod/KEY": "four",
+    });
+    lead = await admin.as("lee", "own APP/");
+    dev = await admin.as("dana", "write APP/dev/", "list APP/prod/");
+    lead.write(".env.example", "KEY=\nMAIL_HOST=change me\n");
+  });
+  after(() => node[Symbol.asyncDispose]());
+
+  it("an owner learns in one sentence why a developer is refused, and so does she", async () => {
+    for (const asker of [lead, dev]) {
+      const { stdout } = await run(asker, "access can dana-APP read APP/prod/");
+      const why = "because they have only the grant of list on APP/prod/";
+      assert.equal(stdout, `user/dana-APP may not read APP/prod/, ${why}.\n`);
+    }
+    const { stdout } = await run(lead, "access can dana-APP read APP/dev/");
+    assert.match(stdout, /may not read APP\/dev\/, because it needs a source .* --share/);
+  });
+
+  it("nobody learns about others outside their own folders", async () => {
+    for (const [asker, line] of [
+      [dev, "access can user/lee-APP read APP/dev/"],
+      [lead, "access can user/dana-APP read other/"],
+      [lead, "access can user/dana-APP secretsmanager:GetSecretValue APP/prod/KEY"],
+    ] as const) {
+      const { exitCode, stderr } = await run(asker, line);
+      assert.equal(exitCode, 1);
+      assert.match(stderr, /You may ask about your own level/);
+    }
+  });
+
+  it("an owner lists the unused variables of their own folders", async () => {
+    clock.advance(3 * 86_400_000);
+    const { stdout } = await run(lead, "usage --unused 1 -o text");
+    assert.match(stdout, /^APP\/dev\/ONLY_DEV\t/m);
+    assert.doesNotMatch(stdout, /other\//);
+  });
+
+  it("a developer who may only list production sees which names differ", async () => {
+    const { exitCode, stdout } = await dev.type("diff dev prod");
+    assert.equal(exitCode, 0);
+    assert.match(stdout, /ONLY_DEV .* only in dev\n[^]*prod\/, so 1 was not compared\.\n$/);
+    assert.doesNotMatch(stdout, /^KEY/m);
+  });
+
+  it("a build fails because production lacks a variable of .env.example", async () => {
+    const { exitCode, stdout } = await run(dev, `diff APP/prod/ ${lead.root}/.env.example -o text`);
+    assert.equal(exitCode, 1);
+    assert.match(stdout, /^MAIL_HOST\tmissing in .*\nURL\tnot in /);
+  });
+
+  it("a template gets the variables of an environment", async () => {
+    const template = "{{ holdfast:./URL }} {{ holdfast:KEY }}";
+    assert.equal((await run(lead, "inject - -e APP/prod/", template)).stdout, "key=three three");
+  });
+
+  it("a variable becomes a setting without its value being typed again", async () => {
+    const marked = await run(lead, "set -e APP/dev/ ONLY_DEV --keep-value --plain");
+    assert.equal(marked.exitCode, 0, marked.stderr);
+    const { stdout } = await run(lead, "list -e APP/dev/ -o text");
+    assert.match(stdout, /^KEY\t\*{5}\t.*\nONLY_DEV\ttwo\t/m);
+    assert.equal((await run(lead, "set -e APP/dev/ HOST --keep-value --plain")).exitCode, 1);
+  });
+
+  it("the readers of an environment include those who read its past", async () => {
+    const reader = await new Workspace(node, lead.root).as("rob", "read APP/prod/");
+    await run(reader, "list -e APP/prod/ --show-values --at 0s");
+    assert.match((await run(lead, "secret readers APP/prod/")).stdout, /user\/rob-APP/);
+  });
+
+  it("a user ends their own sessions, and nobody else's", async () => {
+    assert.match((await run(dev, "logout --everywhere")).stdout, /sessions have ended/);
+    assert.equal((await run(dev, "access end-sessions user/lee-APP")).exitCode, 1);
+  });
+});
