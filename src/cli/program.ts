@@ -4,8 +4,7 @@ import { debuglog } from "node:util";
 import { Command, CommanderError, Option, type Help } from "commander";
 import { packageVersion } from "../base/package-folder.ts";
 import { hasColour, printEscaped, styled } from "../base/terminal.ts";
-import { CliCommand, group, subcommand } from "./core/command.ts";
-import { reasonOption } from "./core/input.ts";
+import { CliCommand, group, reasonOption, subcommand } from "./core/command.ts";
 import { findFolderParameters } from "./core/folder-parameters.ts";
 import { exitCodes, reportUsage, UsageError } from "./core/errors.ts";
 import { formatOf, formats } from "./core/output.ts";
@@ -125,7 +124,7 @@ function withGuessReplaced(args: readonly string[]): readonly string[] {
 
 /** What a developer and a lead need in their first week, in the order in which they first do. */
 const daily =
-  "login setup import run list get set unset diff promote history undo proposal env access token sync console";
+  "login setup import run list get set diff promote history undo proposal env access token sync console";
 
 function shortHelp(): string {
   const summaries = new Map(Object.values(topLevel).flatMap((each) => Object.entries(each)));
@@ -339,6 +338,9 @@ export async function buildProgram(isNeeded: (name: string) => boolean): Promise
       "--override-protection",
       "go on in spite of hazards to a protected environment; with --reason, also without its review",
     )
+    .on("option:override-protection", () => {
+      acceptReason(program);
+    })
     .addOption(new Option("--help-all").hideHelp())
     .on("option:help-all", () => {
       program.configureHelp(helpStyle).addHelpText("after", footer).help();
@@ -354,6 +356,14 @@ export async function buildProgram(isNeeded: (name: string) => boolean): Promise
   }
   configure(program);
   return program.configureHelp({ ...helpStyle, formatHelp: shortHelp });
+}
+
+/** A global --reason would hide the commands' own options of that name. */
+function acceptReason(command: Command): void {
+  command.commands.forEach(acceptReason);
+  if (command.commands.length === 0 && !command.options.some(({ long }) => long === "--reason")) {
+    command.addOption(reasonOption("").hideHelp());
+  }
 }
 
 function addSubcommands(parent: Command, path: string, declared: readonly CliCommand[]): void {
@@ -375,10 +385,6 @@ const helpStyle: Partial<Help> = {
 /** Commander does not pass its settings on to commands that were added with `addCommand`. */
 function configure(command: Command): void {
   command.commands.forEach(configure);
-  // --override-protection takes a reason on any command. A global option would hide the others.
-  if (command.commands.length === 0 && !command.options.some(({ long }) => long === "--reason")) {
-    command.addOption(reasonOption("").hideHelp());
-  }
   command.configureHelp(helpStyle).showSuggestionAfterError(false);
   // Only help is written this way, and it has no text from users.
   command.exitOverride().configureOutput({

@@ -44,6 +44,7 @@ describe("operations", () => {
       const request = asModel(input) as { members: Record<string, unknown> };
       delete request.members["RejectBreaks"];
       delete request.members["OverrideProtection"];
+      delete request.members["OverrideReason"];
       delete request.members["RequireRelinked"];
       assert.deepEqual(request, model.operations[name].input);
       assert.deepEqual(asModel(output), model.operations[name].output);

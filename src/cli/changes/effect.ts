@@ -1,5 +1,5 @@
 // Shows the effect of a command's changes, offers shares, and asks for consent.
-import { adviseOnReview } from "../../contract/required-review.ts";
+import { adviseOnReview } from "../../contract/errors/required-review.ts";
 import { CommandFailure } from "../core/errors.ts";
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";

@@ -6,7 +6,7 @@ import type { Hazard } from "../../contract/hazards.ts";
 import { splitIntoBatches, type Change } from "../core/batches.ts";
 import { UsageError } from "../core/errors.ts";
 import type { ProposeOptions } from "../core/input.ts";
-import { applyOrPropose } from "../environment/propose.ts";
+import { applyOrPropose } from "./propose.ts";
 import { isoDate, showProgress, type Output } from "../core/output.ts";
 import { withShares } from "../../features/environments/shared/shares.ts";
 import { consentTo, effectJson } from "./effect.ts";

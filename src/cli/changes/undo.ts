@@ -143,7 +143,7 @@ export function notUndoable(): CommandFailure {
   return new CommandFailure(
     "change_not_undoable",
     "Nothing was changed: an undo brings back only values and definitions, and no rotated password",
-    "Set a tag, a note, an expiry date, a rotation or protection again by its own command.",
+    `Set a note, an expiry date or the mark of a setting again with ${quotedCommand("set", "NAME", { keepValue: true })}, and anything else by its own command.`,
   );
 }
 

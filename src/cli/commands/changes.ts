@@ -1,6 +1,6 @@
 // `holdfast apply`, `copy`, `diff` and `restore`, and `secret history` and `rollback`. The work is
 // in ../changes, which loads only when one of them runs.
-import { existsSync } from "node:fs";
+import { statSync } from "node:fs";
 import { Option, type Command } from "commander";
 import type { CopyOptions } from "../changes/copy.ts";
 import type { DiffOptions } from "../changes/diff.ts";
@@ -104,12 +104,9 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
           return (await import("../environment/past.ts")).diffAt(left, { ...options, at }, self);
         }
         if (right === undefined) return failForMissing(self, "right");
-        if (/(?:^|[./])env(?:\.[^/]+)?$/.test(right) && existsSync(right)) {
-          return (await import("../environment/diff-names.ts")).diffNames(
-            [left, right],
-            options,
-            self,
-          );
+        const pair = await withFileLast([left, right]);
+        if (pair !== undefined) {
+          return (await import("../environment/diff-names.ts")).diffNames(pair, options, self);
         }
         if (await namesEnvironment([left, right])) {
           const { diffEnvironments } = await import("../environment/promote.ts");
@@ -165,6 +162,21 @@ async function findFolderLists(): Promise<readonly (readonly string[])[]> {
     if (!(error instanceof UsageError)) throw error;
     return [];
   }
+}
+
+/**
+ * Returns undefined unless one of the two is a file. A name such as `.env.example` counts even if
+ * it is missing, so that a build with a wrong path fails.
+ */
+async function withFileLast(
+  texts: readonly [string, string],
+): Promise<[string, string] | undefined> {
+  const [left, right] = texts;
+  const [first, second] = texts.map((text) => /\.env(?:[._-][^/]*)?$/.test(text));
+  if (first !== second) return first ? [right, left] : [left, right];
+  const isFile = statSync(right, { throwIfNoEntry: false })?.isFile() === true;
+  if (!isFile || (await namesEnvironment([right]))) return undefined;
+  return left.endsWith("/") || (await namesEnvironment([left])) ? [left, right] : undefined;
 }
 
 async function namesEnvironment(texts: readonly string[]): Promise<boolean> {

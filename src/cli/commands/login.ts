@@ -1,4 +1,5 @@
 // `holdfast login`, `logout` and `profile`, which store connection settings, and `console`.
+import { isServiceTokenUser } from "../../base/service-token-names.ts";
 import { mkdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -349,7 +350,7 @@ async function endOwnSessions(self: Command): Promise<void> {
   using client = await connect(clientOptionsOf(self));
   const { holder = "" } = (await client.whoAmI({ includeAccess: true })).access ?? {};
   const [, provider, subject] = /^([^:/]+):person\/(.+)/s.exec(holder) ?? [];
-  if (provider === undefined && !holder.startsWith("user/")) {
+  if (provider === undefined && (!holder.startsWith("user/") || isServiceTokenUser(holder))) {
     throw new UsageError(
       "--everywhere is for a person or a user, and you are signed in as neither",
     );
@@ -384,24 +385,28 @@ async function logout(
   const revoked = await Promise.all(
     names.map(async (each) => {
       const profile = requireProfile(stored, each);
-      const hasEnded = everywhere && each === name && profile.token?.startsWith("hfc_");
+      const hasEnded = everywhere && each === name && isOfSignOn(profile);
       return (await revokeSignOn(profile)) || hasEnded === true;
     }),
   );
-  const note = revoked.includes(false)
-    ? `\nA token stays valid until it expires or ${quotedCommand("access token delete")} revokes it.`
-    : "";
-  const text = `Logged out of ${names.map((each) => `"${each}"`).join(", ")}.${note}`;
+  const note = `A token stays valid until it expires or ${quotedCommand("access token delete")} revokes it.`;
+  const mayKeepToken = revoked.includes(false) || (everywhere === true && names.length === 0);
+  const text = `Logged out of ${names.map((each) => `"${each}"`).join(", ")}.`;
   const lines = [
-    ...(everywhere ? ["All your sessions have ended."] : []),
+    ...(everywhere ? ["The sessions that you have started have ended, also in browsers."] : []),
     ...(names.length > 0 ? [text] : []),
+    ...(mayKeepToken ? [note] : []),
   ];
   return { json: { LoggedOut: names }, text: lines.join("\n") || "Not logged in." };
 }
 
+function isOfSignOn({ token }: Profile): boolean {
+  return token?.startsWith("hfc_") === true;
+}
+
 /** Whether the profile's token was one of `login --sso`, and is now revoked. */
 async function revokeSignOn(profile: Profile): Promise<boolean> {
-  if (profile.token?.startsWith("hfc_") !== true) return false;
+  if (!isOfSignOn(profile)) return false;
   try {
     using client = await connect(optionsOfProfile(profile));
     await client.endConsoleSession();

@@ -1,8 +1,8 @@
 // The commands that review and decide proposals. The work is in ../environment, which loads only
 // when one of them runs.
 import type { Command } from "commander";
-import { command } from "../core/command.ts";
-import { environmentOption, reasonOption, yesOption } from "../core/input.ts";
+import { command, reasonOption } from "../core/command.ts";
+import { environmentOption, yesOption } from "../core/input.ts";
 
 type Work = "show" | "approve" | "reject" | "withdraw";
 

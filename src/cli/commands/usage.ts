@@ -99,5 +99,9 @@ async function unused(
   );
   if (csv === true) return { text: unusedCsv(secretList) };
   const columns = ["SecretList", "Name", "LastAccessedDate", "CreatedDate"] as const;
-  return reply("ListUnusedSecretsResponse", { secretList }, { columns });
+  return reply(
+    "ListUnusedSecretsResponse",
+    { secretList },
+    { columns, ...(secretList.length === 0 && { text: "You see no unused secret.", rows: [] }) },
+  );
 }

@@ -13,7 +13,7 @@ export async function withFullNames(client: HoldfastClient, self: Command): Prom
   const args = [...(self.processedArgs as unknown[])];
   for (const [at, { declared, kind, values }] of parametersOf(self).entries()) {
     if (!(kind in holderKinds) || values.length === 0) continue;
-    const names = values.map((name) => (isBare(name) ? fullName(name, kind, known) : name));
+    const names = values.map((name) => (isBare(name) ? fullName(name, kind, known, self) : name));
     const value = declared.variadic ? names : names[0];
     if (declared instanceof Argument) args[at] = value;
     else self.setOptionValue(declared.attributeName(), value);
@@ -76,7 +76,7 @@ export function namesOfKind(placeholder: string, { names }: KnownHolders): strin
   });
 }
 
-function fullName(bare: string, placeholder: string, known: KnownHolders): string {
+function fullName(bare: string, placeholder: string, known: KnownHolders, self: Command): string {
   const candidates = namesOfKind(placeholder, known);
   const tail = (name: string): string => name.slice(name.indexOf("/") + 1);
   const isAddress = bare.includes("@");
@@ -94,6 +94,8 @@ function fullName(bare: string, placeholder: string, known: KnownHolders): strin
   // colleague whose address is similar.
   const isNewPerson = isAddress && kinds.includes("person");
   if (isNewPerson && known.providers.length === 1) return `${provider}:person/${bare}`;
+  // An owner cannot list a group's members. A question changes nothing, so a guess does no harm.
+  if (self.name() === "can" && !known.seesAll && !isAddress) return `user/${bare}`;
   const source = second === undefined ? provider : "PROVIDER";
   const forms = kinds
     .map((kind) => kind.replace("provider ", `${source}:`).replace("person", `${source}:person`))

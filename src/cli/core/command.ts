@@ -78,6 +78,15 @@ export function command(
   return new CliCommand(path, lines).description(description);
 }
 
+export const maxReasonLength = 500;
+
+export function reasonOption(description: string): Option {
+  return new Option("--reason <text>", description).argParser((text) => {
+    if (text.trim() !== "" && text.length <= maxReasonLength) return text;
+    throw new InvalidArgumentError(`Expected 1 to ${maxReasonLength} characters.`);
+  });
+}
+
 /** A command that only has subcommands. */
 export function group(path: string, description: string): CliCommand {
   return new CliCommand(path, []).description(description);

@@ -1,6 +1,7 @@
 // What a command reads besides its arguments: files, standard input, policies and confirmations.
+import { reasonOption } from "./command.ts";
 import { open } from "node:fs/promises";
-import { InvalidArgumentError, Option, type Command } from "commander";
+import { Option, type Command } from "commander";
 import { concat } from "../../base/bytes.ts";
 import { oneLine, printErr, meansYes } from "../../base/terminal.ts";
 import { decodeText, TextError } from "../../base/text-file.ts";
@@ -147,15 +148,6 @@ export const planOptions = [dryRunOption, yesOption];
 export interface ProposeOptions extends PlanOptions {
   readonly propose?: true;
   readonly reason?: string | undefined;
-}
-
-export const maxReasonLength = 500;
-
-export function reasonOption(description: string): Option {
-  return new Option("--reason <text>", description).argParser((text) => {
-    if (text.trim() !== "" && text.length <= maxReasonLength) return text;
-    throw new InvalidArgumentError(`Expected 1 to ${maxReasonLength} characters.`);
-  });
 }
 
 /** A command that has them also needs the hook `requireReason`. */

@@ -28,7 +28,7 @@ import {
 } from "../../features/environments/shared/read-definitions.ts";
 import { copyLike } from "./copy.ts";
 import { definable, viewOf } from "./definitions.ts";
-import { offerProposal, propose, sendProposal } from "./propose.ts";
+import { offerProposal, propose, sendProposal } from "../changes/propose.ts";
 import { deleteOfflineCopies, openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
 import {

@@ -1,5 +1,5 @@
 // Finds the definitions of environments: `env list`, `env show`, and what other commands need.
-import { endlessReview, requiresReview } from "../../contract/required-review.ts";
+import { endlessReview, requiresReview } from "../../contract/errors/required-review.ts";
 import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";

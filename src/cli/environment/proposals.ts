@@ -10,7 +10,7 @@ import { isCallError, UsageError } from "../core/errors.ts";
 import { mayPrompt } from "../core/input.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
-import { rethrowExplained } from "./propose.ts";
+import { rethrowExplained } from "../changes/propose.ts";
 import { openEnvironment } from "./regions.ts";
 import { reviewOf } from "./review.ts";
 import type { EnvironmentOptions } from "./session.ts";

@@ -1,7 +1,11 @@
 // Turns the protection and the review of an environment on and off, for `env update`.
 import type { Command } from "commander";
 import { hazard } from "../../contract/hazards.ts";
-import { describeReviewed, endlessReview, requiresReview } from "../../contract/required-review.ts";
+import {
+  describeReviewed,
+  endlessReview,
+  requiresReview,
+} from "../../contract/errors/required-review.ts";
 import { emptyDefinition } from "../../features/environments/shared/read-definitions.ts";
 import { UsageError } from "../core/errors.ts";
 import { passHazards } from "../core/hazards.ts";

@@ -27,7 +27,7 @@ export async function render(
   return { content: await resolver.render(template), expiryNotices: resolver.expiryNotices };
 }
 
-/** With -e, `{{ holdfast:PORT }}` means `{{ holdfast:./PORT }}` if there is such a variable. */
+/** With -e, `{{ holdfast:PORT }}` means `{{ holdfast:./PORT }}`. */
 async function renderInEnvironment(
   template: Template,
   requested: string | undefined,
@@ -40,11 +40,14 @@ async function renderInEnvironment(
   const [gap] = session.gaps();
   if (gap !== undefined) throw new ResolveError(gap);
   applyOverrides(session, overridesOf(files, session, self));
-  const relative = template.map((part) =>
-    typeof part !== "string" && requested !== undefined && session.variables.has(part.secretId)
-      ? { ...part, secretId: `./${part.secretId}` }
-      : part,
-  );
+  const relative = template.map((part) => {
+    if (typeof part === "string") return part;
+    const [, start, name] = /^(\.\/)?([^/:]+)$/.exec(part.secretId) ?? [];
+    if (name === undefined || (start ?? requested) === undefined) return part;
+    // A reference with a key names a secret, whose keys are the variables.
+    if (part.key === undefined) session.require(name);
+    return { ...part, secretId: `./${name}` };
+  });
   const { resolver, home } = session;
   const content = await resolver.render(inFolder(relative, home));
   return { content, expiryNotices: resolver.expiryNotices };

@@ -24,7 +24,7 @@ import { CommandFailure, isCallError } from "../core/errors.ts";
 import { reply, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
-import { listsAround } from "./plain-lists.ts";
+import { listsAround } from "../changes/plain-lists.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { withShares } from "../../features/environments/shared/shares.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";

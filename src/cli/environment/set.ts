@@ -9,7 +9,7 @@ import { UsageError } from "../core/errors.ts";
 import { promptForValues, splitAssignment } from "../core/typed-values.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
-import { requireOffer, sendProposal } from "./propose.ts";
+import { requireOffer, sendProposal } from "../changes/propose.ts";
 import { isConflict, planFor, requirePossible, save, type SavablePlan } from "./save.ts";
 import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";

@@ -87,10 +87,13 @@ function narrow(change: EnvironmentChange, variables: readonly string[]): Enviro
 async function requireWritable({ client, home }: Session, names: readonly string[]): Promise<void> {
   const checks = names.map((resource) => ({ action: "holdfast:PutSecretValue", resource }));
   if (names.length === 0 || (await checkAll(client, checks)).includes(true)) return;
+  // A proposal carries the earlier values, so its author must be able to read them.
+  const reads = names.map((resource) => ({ action: "secretsmanager:GetSecretValue", resource }));
+  const mayPropose = (await checkAll(client, reads)).includes(true);
   throw new CommandFailure(
     "change_not_undoable",
     `Nothing was changed: you may not change ${home}`,
-    "Ask someone who may to run this command, or add --propose --reason TEXT.",
+    `Ask someone who may to run this command${mayPropose ? ", or add --propose --reason TEXT" : ""}.`,
   );
 }
 

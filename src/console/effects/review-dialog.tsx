@@ -1,7 +1,7 @@
 // Offers to propose a change that the server has rejected because it requires a review.
 import type { ReactNode } from "react";
 import { toProposal } from "../../features/proposals/shared/to-proposal.ts";
-import { usePropose } from "../environment/propose.tsx";
+import { usePropose } from "./propose.tsx";
 import type { Question, Unreviewed } from "../ui/consent.ts";
 import { Dialog } from "../ui/dialog.tsx";
 

@@ -1,5 +1,5 @@
 // What the grid needs before it reads a value: its folders, their secrets and the user's rights.
-import { requiresReview } from "../../contract/required-review.ts";
+import { requiresReview } from "../../contract/errors/required-review.ts";
 import { isUsualEnvironment } from "../../features/environments/shared/stages.ts";
 import { foldersIn, secretIn, type LoadedFolder } from "../../features/environments/shared/load.ts";
 import type { FolderSecret } from "../../features/environments/shared/variables.ts";

@@ -6,26 +6,10 @@ import { useEffect, useEffectEvent, type ReactNode } from "react";
 import { concernsDefinition } from "../../contract/environment-definition.ts";
 import { isNamedByValue } from "../../features/environments/shared/variables.ts";
 import type { Proposal } from "../../generated/public-contract.ts";
-import { useCall } from "../ui/calls.ts";
+import { useEarlierProposal } from "../effects/propose.tsx";
 import { proposalPath } from "../ui/links.ts";
-import { useParameter } from "../ui/search.ts";
 import { PageLink } from "../ui/text.tsx";
-import { markSaved } from "../ui/unsaved.tsx";
 import { ownVariable, type Sheet } from "./sheet.ts";
-
-/** Returns the proposal, and a function to call once the new one is made. */
-export function useEarlierProposal(): [Proposal | undefined, () => void] {
-  const [proposalId, setProposalId] = useParameter("proposal");
-  const { proposal } =
-    useCall("GetProposal", { proposalId }, { enabled: proposalId !== "" }).data ?? {};
-  const forget = (): void => {
-    if (proposalId === "") return;
-    markSaved();
-    setProposalId("");
-  };
-  // A link must not stage the removals that someone else has proposed.
-  return [proposal?.isOwn ? proposal : undefined, forget];
-}
 
 function carryOver(sheet: Sheet, { folder = "", changes }: Proposal): void {
   for (const { name = "", action } of changes) {

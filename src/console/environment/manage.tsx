@@ -1,5 +1,5 @@
 // The grid's controls for environments: a menu and the previews in a column's head, and adding one.
-import { requiresReview } from "../../contract/required-review.ts";
+import { requiresReview } from "../../contract/errors/required-review.ts";
 import Button from "@cloudscape-design/components/button";
 import ButtonDropdown from "@cloudscape-design/components/button-dropdown";
 import { lazy, Suspense, useState, type ReactNode } from "react";

@@ -1,7 +1,7 @@
 // The dialog that makes an environment require a review, or ends that.
 import { useState, type ReactNode } from "react";
 import { durationMs } from "../../base/time-text.ts";
-import { requiresReview } from "../../contract/required-review.ts";
+import { requiresReview } from "../../contract/errors/required-review.ts";
 import type { LoadedFolder } from "../../features/environments/shared/load.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";

@@ -24,7 +24,7 @@ import {
 import { isSetting } from "../../features/environments/shared/variables.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import type { ResponseOf } from "../api.ts";
-import { usePropose } from "./propose.tsx";
+import { usePropose } from "../effects/propose.tsx";
 import { client } from "../ui/client.ts";
 import { useSession } from "../ui/holders.tsx";
 import { useTask } from "../ui/change.ts";

@@ -1,5 +1,5 @@
 // The grid itself. It is a plain table, because a thousand cells of Cloudscape's would lag.
-import { endlessReview, requiresReview } from "../../contract/required-review.ts";
+import { endlessReview, requiresReview } from "../../contract/errors/required-review.ts";
 import { formatTime } from "../ui/time.tsx";
 import Icon from "@cloudscape-design/components/icon";
 import { useDeferredValue, type ReactNode } from "react";

@@ -1,7 +1,7 @@
 // Errors of environments. Only a missing definition is "not found": on that error, AWS clients
 // retry, or delete what they have synchronized.
 import { quotedCommand } from "../commands/remedy.ts";
-import { adviseOnReview, describeReviewed } from "../required-review.ts";
+import { adviseOnReview, describeReviewed } from "./required-review.ts";
 import { accessDenied, error, invalidParameter, invalidState } from "./error-row.ts";
 
 /** Ends the message of `environment_protected`. A prompt for the override leaves it out. */

@@ -1,7 +1,7 @@
 // Runs the checks of environments that a ChangeSecrets request asks for, and returns their fields
 // of the response. Any batch can be checked for breaks, but only a dry run gets the other reports.
 import { RefusedError } from "../../contract/errors/errors.ts";
-import { describeReviewed } from "../../contract/required-review.ts";
+import { describeReviewed } from "../../contract/errors/required-review.ts";
 import type { Environments } from "../../core/services/extensions.ts";
 import { checkBatch } from "./check-batch.ts";
 import { computeEffect, type Effect } from "./effect.ts";

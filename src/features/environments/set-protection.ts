@@ -17,7 +17,7 @@ import { unmintedArn } from "../../base/arn.ts";
 import { epochMs } from "../../base/ids.ts";
 import { invalid } from "../../contract/errors/invalid.ts";
 import type { RequestOf } from "../../contract/operations.ts";
-import { endlessReview } from "../../contract/required-review.ts";
+import { endlessReview } from "../../contract/errors/required-review.ts";
 import { supportsInEveryRegion } from "../../core/services/regions/linked-levels.ts";
 import { listSources } from "./protected-sources.ts";
 import { findReviewEnd, mayAsOwner, requireOwnedSources } from "./required-review.ts";
@@ -43,9 +43,13 @@ export const setEnvironmentProtection: Handler<"SetEnvironmentProtection"> = (ca
     if (isProtected && reviewUntil >= until) await requireDeclaredReferences(call, folder);
     if (dryRun === true) return response;
     const { name, arn } = secret;
-    const hasReview = reviewUntil !== (secret.definition.reviewUntil ?? 0);
     const { versionId, sources } = secret.definition;
-    const definition = { versionId, sources, isProtected, ...(hasReview && { reviewUntil }) };
+    const definition = {
+      versionId,
+      sources,
+      isProtected,
+      ...(reviewUntil !== until && { reviewUntil }),
+    };
     await propose(
       call,
       batchOfSteps(call, name, secret, [{ kind: "accept_definition", name, arn, definition }]),

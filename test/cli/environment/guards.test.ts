@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { Command } from "commander";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { findNeededLevel, noteNeededLevel } from "../../../src/cli/core/needed-level.ts";
-import { sendProposal } from "../../../src/cli/environment/propose.ts";
+import { sendProposal } from "../../../src/cli/changes/propose.ts";
 import type { Session } from "../../../src/cli/environment/session.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { storeAll } from "../../support/defined-environment.ts";

@@ -80,9 +80,33 @@ describe("without an administrator", () => {
     assert.match(stdout, /^MAIL_HOST\tmissing in .*\nURL\tnot in /);
   });
 
+  it("that build also fails if the file is missing, has another name, or comes first", async () => {
+    lead.write("names.txt", "MAIL_HOST=\n");
+    for (const [line, message] of [
+      [`diff APP/prod/ ${lead.root}/config/.env.example`, /Cannot read/],
+      [`diff APP/prod/ ${lead.root}/names.txt`, /lacks 1 of the 1/],
+      [`diff ${lead.root}/.env.example APP/prod/`, /lacks 1 of the 2/],
+    ] as const) {
+      const { exitCode, stdout, stderr } = await run(dev, line);
+      assert.notEqual(exitCode, 0);
+      assert.match(stdout + stderr, message);
+    }
+  });
+
+  it("an owner asks about one variable, and about a member of a group", async () => {
+    await node.user("member");
+    await node.holdfast("access create group/ops");
+    await node.holdfast("access group add ops user/member");
+    await node.holdfast(`access grant group/ops read ${app}/prod/KEY`);
+    const { stdout } = await run(lead, "access can member read APP/prod/KEY");
+    assert.match(stdout, /^user\/member may read APP\/prod\/KEY, through .* to group\/ops\.\n$/);
+  });
+
   it("a template gets the variables of an environment", async () => {
     const template = "{{ holdfast:./URL }} {{ holdfast:KEY }}";
     assert.equal((await run(lead, "inject - -e APP/prod/", template)).stdout, "key=three three");
+    const missing = await run(lead, "inject - -e APP/prod/", "{{ holdfast:NOPE }}");
+    assert.match(missing.stderr, /variable.*NOPE|NOPE.*variable/);
   });
 
   it("a variable becomes a setting without its value being typed again", async () => {
@@ -100,7 +124,10 @@ describe("without an administrator", () => {
   });
 
   it("a user ends their own sessions, and nobody else's", async () => {
-    assert.match((await run(dev, "logout --everywhere")).stdout, /sessions have ended/);
+    assert.match(
+      (await run(dev, "logout --everywhere")).stdout,
+      /have ended.*\nA token stays valid/,
+    );
     assert.equal((await run(dev, "access end-sessions user/lee-APP")).exitCode, 1);
   });
 });

@@ -30,9 +30,23 @@ describe("a required review on the command line", () => {
     const admin = new Workspace(node);
     lead = await admin.as("lead", "own APP/");
     dev = await admin.as("dev", "manage APP/");
-    await lead.typed("setup APP --yes");
+    lead.write("holdfast.yaml", `version: 3\napplication: ${lead.app}\n`);
+    for (const name of ["dev", "staging", "prod"]) {
+      await lead.typed(`env create APP/${name}/ --yes`);
+    }
     await lead.typed("set -e prod PORT=3000 KEY=key-1");
     await lead.typed("env update prod --require-review --for 7d");
+  });
+
+  it("offers no proposal for an emergency change that lacks its reason", async () => {
+    const { exitCode, output } = await lead.here(
+      "set -e prod PORT=1 --override-protection",
+      "why\n",
+    );
+
+    assert.match(output, /--override-protection --reason TEXT/);
+    assert.equal(exitCode, 1);
+    assert.match(await lead.typed("access can lead-APP write prod"), /needs another person's/);
   });
 
   it("stops a script and its dry run, and shows in the lists", async () => {

@@ -40,6 +40,13 @@ describe("the workflow of a service token", () => {
     });
   }
 
+  it("makes a preview for each pull request, if the token's folder holds previews", () => {
+    const server = { address: "127.0.0.1:1", ca: undefined, region: undefined };
+    const text = toGitHubWorkflow(server, "shop/previews/", { subject: "repo:a/b:pull_request" });
+
+    assert.match(text, /env create shop\/previews\/\$\{\{ github.event.number }}\/ --include/);
+  });
+
   it("names the GitHub environment of its subject", () => {
     assert.equal(
       workflowFor({ subject: "repo:a/b:environment:true" }).jobs.deploy.environment,

@@ -187,7 +187,9 @@ describe("usage", () => {
 
     assert.equal(response.tagsWithheld, true);
     assert.doesNotMatch(JSON.stringify(response), /payments|db/);
-    await assertRefused(node.call("ListUnusedSecrets", {}, principal), "access_denied");
+    node.clock.advance(100 * 86_400_000);
+    assert.equal((await node.call("ListUnusedSecrets", {})).secretList?.length, 1);
+    assert.deepEqual((await node.call("ListUnusedSecrets", {}, principal)).secretList, []);
   });
 
   it("lists the secrets that were not read for 90 days", async () => {

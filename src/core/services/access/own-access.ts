@@ -48,7 +48,7 @@ export function isOwnHolder(
 ): boolean {
   if (principal.kind !== "user" && principal.kind !== "session") return false;
   const names = holderNamesOf(deps.access.known.records, principal);
-  // A person who signs on is not the role that all their colleagues share.
+  // The first name is the user or role. A person who signs on is not the role that all share.
   const own = principal.session?.person?.signOn ? names.slice(1) : names;
   return (
     !groupForm.test(holder) && own.some((name) => foldedAddress(name) === foldedAddress(holder))

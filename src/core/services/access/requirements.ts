@@ -1,4 +1,5 @@
 // The permissions for operations on principals, policies, credentials, sessions and providers.
+import { grantLevels } from "../../../contract/action-sets.ts";
 import { isOwnHolder } from "./own-access.ts";
 import { ownGrantOf } from "./held-grants.ts";
 import { hasSessionPolicy } from "../../access/principal.ts";
@@ -341,14 +342,14 @@ export const accessRequirements: RequirementTable<Exclude<AccessOperationName, C
     ReleaseSecret: releaseSecret,
     ExplainDecision: onRegion,
     CheckPermissions: nothing,
-    TestAccess: (scope, { principal, action = ":", resource = "*" }) => {
+    TestAccess: (scope, { principal, action, resource = "*" }) => {
       const provider = providerOfHolder(principal ?? "");
       const target =
         provider === undefined
           ? entity(scope, /(?:^|:)group\//.test(principal ?? "") ? "group" : "principal", principal)
           : entity(scope, "provider", `provider/${provider}`);
       const isTheirs =
-        !action.includes(":") &&
+        grantLevels.some((level) => level === action) &&
         (isOwnHolder(scope, principal ?? "") || ownGrantOf(scope, folderPrefix(resource) ?? ""));
       return [isTheirs ? unlessDenied(onEntity(scope, target)) : onEntity(scope, target)];
     },

@@ -56,7 +56,7 @@ export const testAccess: Handler<"TestAccess"> = async (call, query) => {
   const { name } = needHolder(call, known.records, query.principal);
   const notes = await unmatchedHolders(call, [holder]);
   if (!query.action.includes(":")) {
-    const question = parseLevelQuestion(holder, query);
+    const question = parseLevelQuestion(call, holder, query);
     const { principal, outcome } = await testLevel(call, callersNamed(call.deps, name), question);
     const sentence = explainLevel(call, question, principal, outcome);
     return { allowed: outcome === "allowed", reasons: [...notes, sentence] };
@@ -84,9 +84,9 @@ async function testLevel(
     const read = { action: "secretsmanager:GetSecretValue", resource: question.prefix };
     const isEnvironment =
       call.deps.group.view.secret(definitionName(question.prefix)) !== undefined;
-    const isShort =
+    const lacksSource =
       question.level === "read" && isEnvironment && (await simulate(theirs, read, () => undefined));
-    return { principal, outcome: isShort ? "sources" : "allowed" };
+    return { principal, outcome: lacksSource ? "sources" : "allowed" };
   }
   return { principal: principals[0], outcome: "denied" };
 }

@@ -1,5 +1,6 @@
 // Answers TestAccess for a level, such as `read`, in one sentence and in terms of grants. An owner
 // may ask that about their own folder, so the sentence names no policy and no folder outside it.
+import { definitionName } from "../../../contract/environment-definition.ts";
 import { holderNamesOf } from "../authorization/grant-holders.ts";
 import { folderPrefix } from "../../../base/folder-prefix.ts";
 import { grantLevels, type GrantLevel } from "../../../contract/action-sets.ts";
@@ -7,7 +8,7 @@ import { invalid } from "../../../contract/errors/invalid.ts";
 import type { OperationName, RequestOf } from "../../../contract/operations.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { rankOf } from "../../access/grant-policy.ts";
-import { contains, prefixText } from "../../access/grant-scope.ts";
+import { contains, prefixText, secretPrefix } from "../../access/grant-scope.ts";
 import type { Principal } from "../../access/principal.ts";
 import { mayOnFolder } from "../access/folder-resource.ts";
 import { isOwnHolder } from "../access/own-access.ts";
@@ -18,7 +19,7 @@ import type { OperationCall } from "../operation-call.ts";
 export interface LevelQuestion {
   readonly holder: string;
   readonly level: GrantLevel;
-  /** This is a folder, in the form in which a grant stores it. */
+  /** This is a folder or one secret, in the form in which a grant stores it. */
   readonly prefix: string;
 }
 
@@ -27,6 +28,7 @@ export type LevelOutcome = "allowed" | "denied" | "sources";
 
 /** Throws `validation_failed`. */
 export function parseLevelQuestion(
+  call: OperationCall,
   holder: string,
   { action, resource = "*" }: RequestOf<"TestAccess">,
 ): LevelQuestion {
@@ -38,7 +40,11 @@ export function parseLevelQuestion(
       `be a level (${levels}) or an action such as secretsmanager:GetSecretValue`,
     );
   }
-  const prefix = folderPrefix(resource);
+  // A secret that the caller may not see is taken for a folder, as a missing one is.
+  const isSecret =
+    call.deps.group.view.secret(resource) !== undefined &&
+    mayOnFolder(call, "DescribeSecret", secretPrefix(resource));
+  const prefix = isSecret ? secretPrefix(resource) : folderPrefix(resource);
   if (prefix === undefined) throw invalid("resource", "be a folder such as shop/prod/");
   return { holder, level, prefix };
 }
@@ -78,7 +84,10 @@ export function explainLevel(
     .toSorted((one, other) => rankOf(other.grant.level) - rankOf(one.grant.level));
   const grant = best && describeGrant(call, question.holder, principal, best);
   const isEnough = best !== undefined && rankOf(best.grant.level) >= rankOf(level);
-  if (outcome === "allowed") return `${start}, through ${isEnough ? grant : "a policy"}.`;
+  const definition = call.deps.group.view.secret(definitionName(prefix))?.definition;
+  const isReviewed = level === "write" && (definition?.reviewUntil ?? 0) > clock.now();
+  const review = isReviewed ? ", but each change needs another person's approval" : "";
+  if (outcome === "allowed") return `${start}, through ${isEnough ? grant : "a policy"}${review}.`;
   if (isEnough) return `${start}, because a policy denies it in spite of ${grant}.`;
   return `${start}, because they have ${best ? `only ${grant}` : "no grant on it"}.`;
 }

@@ -1,5 +1,6 @@
 // Writes the pipelines and shell commands that use a service token. They contain no credential, and
 // they install the `holdfast` command if the server offers it.
+import { shareHolder } from "../../../base/share-holders.ts";
 import { commandLine } from "../../../contract/commands/remedy.ts";
 import { installLines } from "../../../contract/install-line.ts";
 import { shellWord } from "../../../base/env-file.ts";
@@ -69,9 +70,24 @@ export function toGitHubWorkflow(server: Server, folder: string, trust?: Trust):
     "    steps:",
     "      - uses: actions/checkout@v7",
     ...formatScript("      - run:", setUp),
-    ...formatScript("      - run:", [formatRun(folder, "./deploy.sh")]),
+    ...formatScript(
+      "      - run:",
+      previewScript(folder, subject) ?? [formatRun(folder, "./deploy.sh")],
+    ),
     ...(trust ? [] : ['        env: { HOLDFAST_TOKEN: "${{ secrets.HOLDFAST_TOKEN }}" }']),
   ].join("\n");
+}
+
+/** With a token of `shop/previews/`, each pull request gets an environment of its own. */
+function previewScript(folder: string, subject = ""): readonly string[] | undefined {
+  const [, application] = /^([\w/-]+\/)previews\/$/.exec(folder) ?? [];
+  if (application === undefined || !isOfPullRequests(subject)) return undefined;
+  const [preview, include] = [`${folder}0/`, `${application}staging/`];
+  return [
+    `# First, an owner runs: ${commandLine("access grant", shareHolder(folder), "read", include)}`,
+    `${commandLine("env show", preview)} || ${commandLine("env create", preview, { include, yes: true })}`,
+    formatRun(preview, "./deploy.sh"),
+  ].map((line) => line.replaceAll(preview, () => `${folder}\${{ github.event.number }}/`));
 }
 
 /** Any other event would start a job with another subject, which the server rejects. */

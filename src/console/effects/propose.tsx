@@ -1,9 +1,12 @@
-// Submits one column's planned changes as a proposal.
+// Submits planned changes as a proposal.
 import { useRef, useState, type ReactNode } from "react";
 import type { RequestOf } from "../api.ts";
 import { useChange, type Change } from "../ui/change.ts";
 import { TextField } from "../ui/fields.tsx";
-import { useEarlierProposal } from "./earlier-proposal.tsx";
+import type { Proposal } from "../../generated/public-contract.ts";
+import { useCall } from "../ui/calls.ts";
+import { useParameter } from "../ui/search.ts";
+import { markSaved } from "../ui/unsaved.tsx";
 
 const maxReason = 500;
 
@@ -11,6 +14,20 @@ interface Proposing extends Omit<Change<"CreateProposal">, "run"> {
   readonly field: ReactNode;
   readonly hasReason: boolean;
   readonly submit: (batch: Omit<RequestOf<"CreateProposal">, "reason">) => void;
+}
+
+/** Returns the proposal that is being made again, and a function to call afterwards. */
+export function useEarlierProposal(): [Proposal | undefined, () => void] {
+  const [proposalId, setProposalId] = useParameter("proposal");
+  const { proposal } =
+    useCall("GetProposal", { proposalId }, { enabled: proposalId !== "" }).data ?? {};
+  const forget = (): void => {
+    if (proposalId === "") return;
+    markSaved();
+    setProposalId("");
+  };
+  // A link must not stage the removals that someone else has proposed.
+  return [proposal?.isOwn ? proposal : undefined, forget];
 }
 
 export function usePropose(onSuccess: () => void): Proposing {

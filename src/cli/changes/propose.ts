@@ -10,12 +10,13 @@ import type { BatchEffect, CreateProposalResponse } from "../../generated/public
 import { splitIntoBatches, type Change } from "../core/batches.ts";
 import { CommandFailure, firstRemedies, isCallError } from "../core/errors.ts";
 import { consentOfFlags } from "../core/hazards.ts";
-import { maxReasonLength, promptForLine, mayPrompt } from "../core/input.ts";
+import { maxReasonLength } from "../core/command.ts";
+import { promptForLine, mayPrompt, type ProposeOptions } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
-import { labelOf } from "../run/project.ts";
-import { listsAround } from "./plain-lists.ts";
-import type { EnvironmentOptions, Session } from "./session.ts";
-import { consentTo, effectJson } from "../changes/effect.ts";
+import { labelOf, type Environment } from "../run/project.ts";
+import { listsAround, type Place } from "./plain-lists.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { consentTo, effectJson } from "./effect.ts";
 
 interface Planned {
   readonly changes: readonly Change[];
@@ -26,7 +27,10 @@ interface Planned {
   readonly hazards?: readonly Hazard[];
 }
 
-type Target = Pick<Session, "client" | "home" | "environment" | "definition" | "folders">;
+interface Target extends Place {
+  readonly client: HoldfastClient;
+  readonly environment: Environment;
+}
 
 /**
  * Runs `apply`, unless the caller asks for a proposal, or accepts the offer of one after the server
@@ -35,7 +39,7 @@ type Target = Pick<Session, "client" | "home" | "environment" | "definition" | "
 export async function applyOrPropose(
   client: Target["client"],
   plan: Omit<Planned, "effect">,
-  { apply, ...options }: EnvironmentOptions & { readonly apply: () => Promise<Output> },
+  { apply, ...options }: ProposeOptions & { readonly apply: () => Promise<Output> },
   self: Command,
 ): Promise<Output> {
   const { folder: home, changes } = toProposal(plan.changes);
@@ -55,7 +59,7 @@ export async function applyOrPropose(
 export async function propose(
   session: Target,
   plan: Planned,
-  options: EnvironmentOptions,
+  options: ProposeOptions,
   self: Command,
 ): Promise<Output> {
   const { dryRun = false, yes = false, reason } = options;
@@ -83,7 +87,7 @@ export async function propose(
 export async function sendProposal(
   session: Target,
   changes: readonly Change[],
-  request: Pick<EnvironmentOptions, "dryRun" | "reason"> & { readonly withEffect?: true },
+  request: Pick<ProposeOptions, "dryRun" | "reason"> & { readonly withEffect?: true },
 ): Promise<CreateProposalResponse> {
   requireProposable(changes);
   const plainEnvironments = (await listsAround(session)).map((folders) => ({ folders }));
@@ -129,7 +133,10 @@ export async function requireOffer(
   const hasFlag = self.options.some(({ long }) => long === "--propose");
   if (!(isCallError(error) || error instanceof CommandFailure) || !hasFlag) throw error;
   if (error.code !== "access_denied" && error.code !== "review_required") throw error;
-  if (consentOfFlags(self).force || !(await couldPropose(session, changes))) throw error;
+  const { force, overrideProtection } = consentOfFlags(self);
+  // Someone who asks for an emergency change must not get a proposal instead.
+  if (error.code === "review_required" && overrideProtection) throw error;
+  if (force || !(await couldPropose(session, changes))) throw error;
   if (error.code === "access_denied") {
     firstRemedies.set(error, "To have the change reviewed, add --propose --reason TEXT.");
   }
