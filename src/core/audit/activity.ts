@@ -178,10 +178,13 @@ function readIn(event: AuditEvent): ReturnType<View> {
   return versionIn(event, event.additionalEventData?.["versionId"]);
 }
 
-/** The record's resource is the environment or its definition. A list of folders has none. */
+/**
+ * The record's resource is the environment or its definition. A list of folders has none. Neither
+ * has the record of a sync, which names its environment only in the request.
+ */
 function environmentReadIn(event: AuditEvent): ReturnType<View> {
   const { eventName, errorCode, resources, requestParameters, additionalEventData } = event;
-  if (errorCode !== undefined || !resources) return undefined;
+  if (errorCode !== undefined || !(resources ?? isOfSync(event))) return undefined;
   const view = textOr(requestParameters?.["view"]);
   const target = folderOf(secretIn(event) ?? "");
   if (eventName === "GetPastEnvironment" && view === "values") return { target, id: "past" };
@@ -215,9 +218,13 @@ function writeIn(event: AuditEvent): ReturnType<View> {
  */
 function versionIn(event: AuditEvent, id: unknown): ReturnType<View> {
   const target = secretIn(event);
-  const { invokedBy, personName } = event.userIdentity;
-  const isSeen = invokedBy === undefined || personName?.startsWith("sync ") === true;
+  const isSeen = event.userIdentity.invokedBy === undefined || isOfSync(event);
   return isSeen && target !== undefined && typeof id === "string" ? { target, id } : undefined;
+}
+
+/** Only `nameServiceToken` gives a caller of Holdfast's own such a name. */
+function isOfSync({ userIdentity: { invokedBy, personName } }: AuditEvent): boolean {
+  return invokedBy !== undefined && personName?.startsWith("sync ") === true;
 }
 
 function secretIn({ resources, requestParameters }: AuditEvent): string | undefined {

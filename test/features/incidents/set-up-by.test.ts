@@ -50,6 +50,11 @@ describe("a read that Holdfast itself makes", () => {
       };
       assert.ok(counter.add(JSON.stringify(event)));
       assert.equal(counter.rows.length, count);
+
+      const whole = new ActivityCounter({ view: "reads", secretName: "shop/prod/" });
+      const requestParameters = { name: "shop/prod/" };
+      whole.add(JSON.stringify({ ...event, eventName: "GetEnvironment", requestParameters }));
+      assert.equal(whole.rows.length, count);
     });
   }
 });
