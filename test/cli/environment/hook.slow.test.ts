@@ -143,7 +143,7 @@ describe("the commit hook", () => {
 
     const { printed } = await commit("a.txt", `${key}\nVb61NmQw83ErTy\nx8Kq2-shop-front`);
 
-    assert.deepEqual(printed.match(/\w+(?= --tag)/g), ["NAME"]);
+    assert.deepEqual(printed.match(/(?<=holdfast set )\w+(?=.* --plain)/g), ["NAME"]);
   });
 
   it("says so if the project has no value to look for", async () => {

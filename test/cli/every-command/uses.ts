@@ -43,6 +43,8 @@ const inline = { unmatched: { policy: "an inline policy is in no list, and has n
 const oneNode = { cannotSucceed: "the region has one node" };
 const unknownId = { cannotSucceed: "there is nothing with this ID" };
 const selection = { "--only": future, "--except": future };
+const unknownChange = { ...unknownId, unmatched: { variable: "it is looked up in the change" } };
+const resuming = { repeats: "each call records when it resumed the sync", unmatched: selection };
 const noPerson = { cannotSucceed: "nobody has signed in through a provider" };
 
 export const uses: Readonly<Record<CommandPath, Row>> = {
@@ -67,7 +69,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   rename: use("PORT HTTP_PORT -e shop/dev/ --dry-run"),
   unset: use("LEVEL -e shop/dev/ --yes"),
   history: use(["PORT -e shop/dev/", "-e shop/dev/"]),
-  undo: use("00000000 -e shop/dev/ --yes", unknownId),
+  undo: use(["00000000 PORT -e shop/dev/", "00000000 --secret shop/plain"], unknownChange),
   edit: use("-e shop/dev/", {
     cannotSucceed: "it needs an editor",
     unmatched: { "--environment": future },
@@ -191,7 +193,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   }),
   console: use("--print-url", credential),
   "random-password": use(""),
-  inject: use("FILES/value"),
+  inject: use("FILES/value -e shop/dev/"),
   agent: ownProcess,
   login: onProfiles,
   logout: onProfiles,
@@ -337,11 +339,9 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "sync list": use("-e shop/synced/", { unmatched: { "--environment": emptyList } }),
   "sync show": use("web -e shop/synced/"),
   "sync run": use("web -e shop/synced/"),
-  "sync update": use("web -e shop/synced/ --except LEVEL --yes --force", { unmatched: selection }),
+  "sync update": use("web -e shop/synced/ --except LEVEL --yes --force", resuming),
   "sync pause": use("web -e shop/synced/"),
-  "sync resume": use("web -e shop/synced/ --yes", {
-    repeats: "each call records when the sync was last resumed",
-  }),
+  "sync resume": use("web -e shop/synced/ --yes", { repeats: resuming.repeats }),
   "sync delete": use("web -e shop/synced/ --yes"),
   "sync disallow": use("vercel:acme --url VERCEL"),
   "webhook create": use(

@@ -71,6 +71,8 @@ describe("an environment", () => {
     const { lastChangedDate = 0 } = await node.client.describeSecret({ secretId });
     await space.ok("secret delete APP/dev/.environment");
     await space.store({ "base/.environment": "{}" });
+    // A restore does not bring back an entry of `uses` by itself.
+    await space.ok("env update APP/base/ --use APP/keys/KEY --yes");
     await space.ok(`restore --prefix APP/ --at ${new Date(lastChangedDate).toISOString()} --yes`);
     await assertWorks(node.client, `${space.app}/dev/`);
   });

@@ -13,7 +13,7 @@ import {
   type RequestOf,
 } from "../../../contract/operations.ts";
 import { owningServiceOf, owningServiceTag } from "../../secrets/owning-service.ts";
-import { providerOfHolder } from "../authorization/grant-holders.ts";
+import { providerOfHolder, requesterName } from "../authorization/grant-holders.ts";
 import type { Resource } from "../authorization/resource.ts";
 import {
   nothing,
@@ -63,25 +63,20 @@ function onPrincipal(
 /** A person may end their own sessions. A role's sessions belong to all who assume it. */
 function toEndSessions(
   scope: Scope,
-  { principal = "", subject }: PartialRequest<"EndSessions">,
+  request: PartialRequest<"EndSessions">,
 ): readonly Permission[] {
-  const target = entity(
-    scope,
-    subject === undefined ? "principal" : "provider",
-    principal || undefined,
-  );
-  const isOwn =
-    target !== undefined &&
-    target.kind !== "role" &&
-    !hasSessionPolicy(scope.caller.principal) &&
-    isOwnHolder(
-      scope,
-      subject === undefined ? entityId(target) : `${target.name}:person/${subject}`,
-    );
+  const { principal, subject } = request;
+  const caller = scope.caller.principal;
+  const target = entity(scope, subject === undefined ? "principal" : "provider", principal);
+  const named =
+    target && (subject === undefined ? entityId(target) : `${target.name}:person/${subject}`);
+  // A check that names nobody asks whether the caller may end anyone's sessions.
+  const holder = named ?? requesterName(caller) ?? "";
+  const isOwn = target?.kind !== "role" && !hasSessionPolicy(caller) && isOwnHolder(scope, holder);
   const permissions =
     subject === undefined
-      ? [onEntity(scope, target)]
-      : onProvider(scope, { provider: principal || undefined });
+      ? onPrincipal(scope, request)
+      : onProvider(scope, { provider: principal });
   return isOwn ? permissions.map(unlessDenied) : permissions;
 }
 
