@@ -118,6 +118,7 @@ describe("the commands that change many secrets", () => {
         .split("\n")
         .map((line) => line.replace(/(cannot \S+).*/, "$1")),
       [
+        `Back to ${new Date(at).toISOString()}:`,
         "restore r/deleted cancel the deletion; value",
         "cannot r/keyed",
         "delete r/later it did not exist at that time; recoverable for 30 days",

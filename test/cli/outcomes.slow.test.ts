@@ -171,12 +171,12 @@ describe("what a command says", () => {
   });
 
   it("grants to an address that resembles a colleague's, and mentions the colleague", async () => {
-    await signIn("s-nora", "nora@example.com");
+    await run("whoami", await signIn("s-nora", "nora@example.com"));
 
-    const { exitCode, stdout, stderr } = await run("access grant dora@example.com read shop/dev/");
+    const { exitCode, stdout, stderr } = await run("access grant nroa@example.com read shop/dev/");
 
     assert.equal(exitCode, 0);
-    assert.match(stdout, /^company:person\/dora@example.com may read/);
+    assert.match(stdout, /^company:person\/nroa@example.com may read/);
     assert.match(stderr, /Nobody has signed in as .* Did you mean/);
   });
 

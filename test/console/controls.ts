@@ -114,7 +114,7 @@ export function screensOf(folder: string, otherRegion: string): readonly Screen[
       ["heading", "History", history],
     ] },
     { path: `${secret}?tab=history`, text: /^When$/, controls: [
-      ["button", /^Roll back/, ["write", "PutSecretValue", { secretId: `${folder}rolled-back`, secretString: "earlier" }]],
+      ["button", /^Roll back/, ["write", "PutSecretValue", { secretId: `${folder}rolled-back`, secretString: "earlier", clientRequestToken: crypto.randomUUID() }]],
     ] },
     { path: `${secret}?tab=tags`, text: "No tags", controls: [
       ["button", "Edit tags", tag],

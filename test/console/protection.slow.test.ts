@@ -362,7 +362,7 @@ describeConsole("protected environments", (harness) => {
     await confirm(page, "Require review");
     await shown(page, /^Changes need approval until /);
 
-    await typeInto(page, "SPARE in prod", "y");
+    await typeInto(page, "frost/prod/SPARE", "y");
     await review(page);
     await page.getByLabel("Reason").fill("From the grid");
     await confirm(page, "Propose 1 change");

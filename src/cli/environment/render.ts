@@ -1,4 +1,5 @@
 // Renders a template of `inject`, whose references name secrets or the variables of an environment.
+import { noVariables } from "../run/listed-variables.ts";
 import type { Command } from "commander";
 import { Resolver } from "../../client/resolver.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
@@ -39,6 +40,7 @@ async function renderInEnvironment(
   // A secret that the caller cannot see might override a variable.
   const [gap] = session.gaps();
   if (gap !== undefined) throw new ResolveError(gap);
+  if (session.variables.size === 0) throw noVariables(environment);
   applyOverrides(session, overridesOf(files, session, self));
   const relative = template.map((part) => {
     if (typeof part === "string") return part;

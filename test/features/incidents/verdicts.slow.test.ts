@@ -162,7 +162,7 @@ describe("the verdict on a leaver", () => {
     assert.deepEqual([Verdict, ...namesIn(Secrets)], ["findings", name]);
   });
 
-  it("names each mark that was made by hand, which a promotion leaves behind", async () => {
+  it("names each mark that was made by hand, which a promotion keeps", async () => {
     const names = Array.from({ length: 22 }, (_, at) => `KEY_${at}`);
     await node.holdfast(`set --plain ${names.join("=dummy ")}=dummy -e hand/dev/`);
     const plan = await node.holdfast("promote hand/dev/ hand/prod/ KEY_0 --yes");
@@ -171,8 +171,8 @@ describe("the verdict on a leaver", () => {
 
     const { Secrets, Notes } = await reportOf(node, "access offboard user/flo");
 
-    assert.match(plan, /KEY_0 .*secret.*the copy is not marked/);
-    assert.deepEqual(namesIn(Secrets), ["hand/prod/KEY_0"]);
+    assert.match(plan, /KEY_0 +setting/);
+    assert.deepEqual(namesIn(Secrets), []);
     assert.equal(Notes.join().match(/hand\/dev\/KEY/g)?.length, names.length);
   });
 });
