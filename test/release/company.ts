@@ -105,7 +105,7 @@ export class Company implements AsyncDisposable {
 
   async addSite(site: Site, token: string, settings: object): Promise<void> {
     this.#sites.add(site);
-    await this.#serve(site, `join ${token} --site ${site}`);
+    await this.#serve(site, `join ${token} --site ${site} --key-file ${site}-keys/unseal.key`);
     await this.stop(site, "SIGTERM");
     this.configure(site, {
       console: { url: publicUrl },

@@ -90,9 +90,13 @@ describe("a month in a team's life", function () {
   });
 
   chapter("Lee syncs the shop to GitHub", async () => {
-    const standIn = new GitHubStandIn();
+    // A secret that appears within seconds of a failover might be the former writer's, and stops
+    // the sync. So the foreign one is a day old.
+    let agoMs = 86_400_000;
+    const standIn = new GitHubStandIn(() => Date.now() - agoMs);
     const { url, ca } = kept(await serve(standIn));
     standIn.edit("NPM_TOKEN", "foreign");
+    agoMs = 0;
     company.write("github.pem", ca);
     company.write("github-token.txt", standIn.credential);
     const create = `holdfast sync create actions -e shop/prod/ --to ${standIn.destination} --url ${url} --credential-file github-token.txt --yes`;
@@ -307,8 +311,11 @@ describe("a month in a team's life", function () {
 
   chapter("at the end of the month, the reports tell what happened", async () => {
     await otto("holdfast region readiness");
-    await otto("holdfast doctor", /^ok +orphans/m);
-    await company.adminIn(eu)("holdfast doctor");
+    // Both regions still run with the command lines that an earlier release has given them.
+    for (const operator of [otto, company.adminIn(eu)]) {
+      const report = await operator("holdfast doctor", /^ok +orphans/m, 1);
+      assert.deepEqual(report.match(/(?<=^error +)\S+/gm), ["backups", "key-storage"]);
+    }
     assert.doesNotMatch(
       await ada("holdfast access who-can shop/prod/MAPS_KEY", /lee@/),
       /pat@|dana@/,
