@@ -112,7 +112,6 @@ function listOffers(effect: BatchEffect, { shares, unshareable }: Presentation):
   return unshareable ? needed.filter(({ source }) => !source.startsWith(unshareable)) : needed;
 }
 
-/** In the result, `lines` has the command's own plan and then the changes that it does not list. */
 /** Throws what the server would, but before any question, and in a dry run too. */
 function requireEmergency({ requiredReview, mayOverrideReview }: BatchEffect, self: Command): void {
   if (requiredReview === undefined || (mayOverrideReview && consentOfFlags(self).reason)) return;
@@ -120,6 +119,7 @@ function requireEmergency({ requiredReview, mayOverrideReview }: BatchEffect, se
   throw new CommandFailure("review_required", message, adviseOnReview(mayOverrideReview));
 }
 
+/** In the result, `lines` has the command's own plan and then the changes that it does not list. */
 function describePlan(effect: BatchEffect, plan: Presentation) {
   const { changed, reviewed, shares = [], lines = [], protects = [] } = plan;
   const homes = effect.environments.flatMap(({ folders }) => folders.slice(-1));

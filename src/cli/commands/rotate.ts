@@ -52,7 +52,7 @@ const interruptions = [
   "index_rebuilding",
 ];
 
-/** The command's own call reports what is wrong with the secret, or with the right to rotate it. */
+/** Finds no hazard for an unusable secret or a denial, because the rotation call reports those. */
 async function findHazards(
   client: HoldfastClient,
   { secretId, rotationLambdaArn }: RequestTo<"RotateSecret">,

@@ -238,7 +238,7 @@ function linesOf(rows: readonly Difference[], [one, other]: Pair): string[][] {
   ]);
 }
 
-/** Returns the secret that the caller may not read, if that is why a row was not compared. */
+/** If a row was not compared because the caller may not read a secret, returns the secret. */
 function deniedSecret({ Error = "" }: Difference): string | undefined {
   return /^You may not read (\S+)\.$/.exec(Error)?.[1];
 }

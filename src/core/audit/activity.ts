@@ -222,7 +222,7 @@ function versionIn(event: AuditEvent, id: unknown): ReturnType<View> {
   return isSeen && target !== undefined && typeof id === "string" ? { target, id } : undefined;
 }
 
-/** Only `nameServiceToken` gives a caller of Holdfast's own such a name. */
+/** A sync is the only internal caller whose name begins with "sync ". See `nameServiceToken`. */
 function isOfSync({ userIdentity: { invokedBy, personName } }: AuditEvent): boolean {
   return invokedBy !== undefined && personName?.startsWith("sync ") === true;
 }

@@ -273,7 +273,7 @@ function entryOf(view: StateView, transition: Transition, stamp: Stamp): History
   const changes =
     before === undefined
       ? ["created"]
-      : [...wordsOf(has), ...wordsOf(settingsChanged(before, after))];
+      : [...wordsOf(has), ...wordsOf(settingsChanged(before, after, stamp))];
   return {
     at: stamp.at,
     by: stamp.by,
@@ -292,7 +292,13 @@ function generationOf(view: StateView, { placement }: SecretRecord): number | un
   return placement && supports(view, "sharedHistory") ? placement.generation : undefined;
 }
 
-function settingsChanged(before: SecretRecord, after: SecretRecord): Record<string, boolean> {
+function settingsChanged(
+  before: SecretRecord,
+  after: SecretRecord,
+  { at }: Stamp,
+): Record<string, boolean> {
+  const reviewEndOf = ({ definition }: SecretRecord): number =>
+    Math.max(definition?.reviewUntil ?? 0, at);
   const rotationOf = ({ rotation }: SecretRecord): string =>
     JSON.stringify(
       rotation && [rotation.isEnabled, rotation.functionArn, ruleValues(rotation.rules)],
@@ -306,8 +312,8 @@ function settingsChanged(before: SecretRecord, after: SecretRecord): Record<stri
     deleted: before.deletion === undefined && after.deletion !== undefined,
     undeleted: before.deletion !== undefined && after.deletion === undefined,
     protected: !before.definition?.isProtected && after.definition?.isProtected === true,
-    reviewed: (after.definition?.reviewUntil ?? 0) > (before.definition?.reviewUntil ?? 0),
-    unreviewed: (after.definition?.reviewUntil ?? 0) < (before.definition?.reviewUntil ?? 0),
+    reviewed: reviewEndOf(after) > reviewEndOf(before),
+    unreviewed: reviewEndOf(after) < reviewEndOf(before),
     unprotected: before.definition?.isProtected === true && !after.definition?.isProtected,
   };
 }

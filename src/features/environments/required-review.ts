@@ -118,7 +118,7 @@ function requireEmergency(call: OperationCall, folder: string, written: readonly
   throw refuseCall("review_required", facts);
 }
 
-/** Whether the environment has, includes or uses the secret. It lacks those of nested ones. */
+/** Whether the environment has, includes or uses the secret. Nested environments do not count. */
 function has(view: View, folder: string, name: string): boolean {
   const isNestedIn = (source: string): boolean =>
     enclosingFolders(name).some((inner) => {
@@ -150,7 +150,8 @@ function isReviewed(
     return step.rotation.isEnabled && was !== is;
   }
   if (!isOfRotation(step) || rotation?.run?.state !== "running") return false;
-  // A built-in function writes as a job. Any other has credentials that no person has signed in to.
+  // A built-in function writes as a job of the node, so a client's step is not the function's.
+  // An external function never uses single sign-on, so a signed-in person's step is not either.
   const isBuiltIn = findBuiltInFunction(view, rotation) !== undefined;
   return isBuiltIn || federatedPersonOf(call.caller.principal) !== undefined;
 }

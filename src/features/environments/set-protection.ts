@@ -48,7 +48,8 @@ export const setEnvironmentProtection: Handler<"SetEnvironmentProtection"> = (ca
       versionId,
       sources,
       isProtected,
-      ...(reviewUntil !== until && { reviewUntil }),
+      // The stored end of an expired review must go too, because it implies protection.
+      ...(reviewUntil !== (secret.definition.reviewUntil ?? 0) && { reviewUntil }),
     };
     await propose(
       call,
@@ -57,7 +58,7 @@ export const setEnvironmentProtection: Handler<"SetEnvironmentProtection"> = (ca
     return response;
   });
 
-/** Returns when the review ends after this request, or 0. `until` says the same of the present. */
+/** Returns the review's new end. `until` is its present end. Both are 0 for no review. */
 async function chooseReviewEnd(
   call: OperationCall,
   { name, isProtected, requiresReview, reviewSeconds }: RequestOf<"SetEnvironmentProtection">,

@@ -23,7 +23,7 @@ const revocationKinds = ["key-deleted", "key-disabled", "token-deleted", "token-
 export async function revokedCredentialTest(store: LeaseStore): Promise<(lease: Lease) => boolean> {
   const deps = store.deps.services;
   const { known } = deps.access;
-  // Below that level a holder's next login would lack its credential too, and end again.
+  // Without this feature level no login names its credential, so each new login would end too.
   const namesCredentials = supports(deps.group.view, "loginCredentials");
   const isUnknown = ({ credential, person, sealedLogin }: Lease): boolean =>
     (credential ?? person) === undefined && (namesCredentials || sealedLogin === undefined);

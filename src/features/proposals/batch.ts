@@ -113,7 +113,7 @@ function problemOfSecret({ action, kmsKeyId }: Change, secret: SecretRecord): st
   return "A proposal chooses a key only for a new secret.";
 }
 
-/** Without a value, a definition would put one to use that the review does not explain. */
+/** A change of a definition needs a value, or it could activate one that no reviewer has seen. */
 function problemOfWrite(change: Change, secret: SecretRecord | undefined): string | undefined {
   const { name, versions = [], tags = [], removeTagKeys = [], restore } = change;
   const isMark = secret !== undefined && tags.length + removeTagKeys.length > 0;

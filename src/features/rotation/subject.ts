@@ -39,7 +39,7 @@ export interface JudgedFinding extends Finding {
   readonly copy?: string;
   /** This names the standby that may have taken the secret over, if the finding is about one. */
   readonly region?: string;
-  /** A search was cut short, and not for lack of a permission. */
+  /** A search did not finish, for a reason other than a missing permission. */
   readonly isCutShort?: true;
   /** An acceptance is stored under this key. By default, the key derives from `acceptAs`. */
   readonly key?: string;

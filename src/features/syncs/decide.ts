@@ -223,7 +223,7 @@ export function decide(situation: Situation): Decision {
 
   const { owned, deleted, edited, kept } = comparison;
   const writes = listWrites(situation, comparison);
-  // A name leaves the ledger only once it is gone from the destination, or is a person's.
+  // A name leaves the ledger only once its copy is gone, or is kept because a person edited it.
   const names = new Map(
     [...owned].filter(([name]) => observation.entries.has(name) && !kept.includes(name)),
   );

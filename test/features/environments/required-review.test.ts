@@ -4,6 +4,8 @@ import { randomUUID } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
 import type { DraftOf } from "../../../src/contract/operations.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
+import { plainTag } from "../../../src/contract/sensitive.ts";
+import { historyOf } from "../../../src/core/machine/history-records.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { administrator } from "../../core/services/service-node.ts";
 import { hourMs, team, type Team } from "../grants/team.ts";
@@ -145,6 +147,37 @@ describe("an environment that requires a review", () => {
     t.node.clock.advance(2_000);
 
     await write([put("shop/prod/HOST", "new")], t.dana);
+  });
+
+  it("can lose its protection after that time, and then records no end of a review", async () => {
+    await switchTo({ requiresReview: true, reviewSeconds: 3_600 });
+    t.node.clock.advance(2 * hourMs);
+    const definition = () => t.node.group.view.secret(`${name}.environment`) ?? assert.fail();
+
+    await switchTo({ isProtected: false });
+
+    assert.equal(definition().definition?.isProtected, undefined);
+    const { entries } = historyOf(t.node.group.view, definition());
+    assert.deepEqual(entries.at(-1)?.changes, ["unprotected"]);
+  });
+
+  it("keeps a setting's mark when it rejects the return of an earlier secret value", async () => {
+    const secretId = "shop/prod/HOST";
+    const read = () => t.node.call("GetSecretValue", { secretId });
+    const tagsNow = async () => (await t.node.call("DescribeSecret", { secretId })).tags ?? [];
+    const tags = [{ key: plainTag, value: "true" }];
+    const moveToVersionId = (await read()).versionId;
+    await write([put(secretId, "public", { tags })], t.lee, emergency);
+    const move = { moveToVersionId, removeFromVersionId: (await read()).versionId };
+    const bringBack = () =>
+      t.node.call("UpdateSecretVersionStage", { secretId, versionStage: "AWSCURRENT", ...move });
+
+    await assert.rejects(bringBack(), needsReview);
+    assert.deepEqual(await tagsNow(), tags);
+
+    await switchTo({ requiresReview: false });
+    await bringBack();
+    assert.deepEqual(await tagsNow(), []);
   });
 
   it("freezes no folder that the person who requires it does not own", async () => {

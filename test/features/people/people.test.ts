@@ -86,6 +86,16 @@ describe("a person", () => {
     assert.equal(access.sessionEndDate, session.session?.expiresAt);
   });
 
+  it("may end their own sessions by address, and nobody else's", async () => {
+    await signIn("00u2", "lee@example.com");
+    const session = await signIn("00u1");
+    const end = (subject: string) =>
+      t.node.call("EndSessions", { principal: "provider/company", subject }, session);
+
+    await assertRefused(end("lee@example.com"), "access_denied");
+    assert.deepEqual(await end(address), {});
+  });
+
   it("has the groups of their latest sign-in in every session", async () => {
     await t.grant("company:group/leads", "read", "shop/prod/");
     const earlier = await signIn("00u1");

@@ -49,7 +49,7 @@ export function parseLevelQuestion(
   return { holder, level, prefix };
 }
 
-/** Each level is the first to allow its operation here. */
+/** For each level, this is an operation that the level allows and no lower level does. */
 const typicalOperations = {
   list: "DescribeSecret",
   read: "GetSecretValue",

@@ -48,25 +48,28 @@ export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = asy
     moveTo: moveToVersionId,
     limits: call.deps.limits.secret,
   } as const;
-  if (bringsBackSecret(call, secret, command)) {
-    await propose(call, { kind: "untag_resource", name, arn, tagKeys: [plainTag] });
-  }
+  await removeStaleMark(call, secret, command);
   const reply = await propose(call, command);
   auditAbandoned(call.deps, secret);
   return reply;
 };
 
-/** Whether the move succeeds, and makes a version current that the secret's mark does not cover. */
-function bringsBackSecret(
-  { deps }: OperationCall,
+/** Removes the secret's mark if the move makes a version current that the mark does not cover. */
+async function removeStaleMark(
+  call: OperationCall,
   secret: SecretRecord,
   command: UpdateVersionStage,
-): boolean {
-  const { label, moveTo } = command;
+): Promise<void> {
+  const { group, clock, extensions } = call.deps;
+  const { name, arn, label, moveTo } = command;
   const mark = markIn(secret.tags);
-  if (mark === undefined || label !== currentLabel || moveTo === undefined) return false;
-  const isValid = updateVersionStage(secret, command, deps.clock.now()).ok;
-  return isValid && findVersionMark(deps.group.view, secret, moveTo) !== mark;
+  if (mark === undefined || label !== currentLabel || moveTo === undefined) return;
+  const moved = updateVersionStage(secret, command, clock.now());
+  if (!moved.ok || findVersionMark(group.view, secret, moveTo) === mark) return;
+  // If protection or a review rejects the move, the mark must stay.
+  const planned = { before: secret, after: moved.state.secret, steps: [command] };
+  await extensions.environments?.reviewBatch(call, { dryRun: true }, new Map([[name, planned]]));
+  await propose(call, { kind: "untag_resource", name, arn, tagKeys: [plainTag] });
 }
 
 /**

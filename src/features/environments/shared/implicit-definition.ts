@@ -59,7 +59,7 @@ async function isNested(client: ApiClient, folder: string): Promise<boolean> {
   return (await fetchDefinitions(client, { prefix: folder })).size > 0;
 }
 
-/** The dry run would take seconds at every write, and its effect would never be complete. */
+/** For a widely included folder, each write's dry run would take seconds and be incomplete. */
 async function isWidelyIncluded(client: ApiClient, source: string): Promise<boolean> {
   let count = 0;
   for await (const page of pagesOf((nextToken) => client.listEnvironments({ source, nextToken }))) {

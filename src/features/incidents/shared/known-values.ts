@@ -32,7 +32,7 @@ export interface Sighting {
   readonly name: string;
   readonly versionId: string;
   readonly how: "read" | "written";
-  /** Names the service token or sync that saw it, if the leaver has only set that up. */
+  /** If the leaver saw the value only through a service token or a sync, this is its name. */
   readonly through: string | undefined;
   /** This is true if the leaver saw the value in a proposal that may never have been applied. */
   readonly isProposed: boolean;

@@ -144,7 +144,7 @@ function findObstacle({ target = [], customEnvironmentIds = [], configurationId 
 
 class Project implements OfVariables {
   readonly #target: Target;
-  /** This is production, preview or development. */
+  /** Vercel's target for the variables: `production`, `preview` or `development`. */
   readonly #place: string;
   #rows = new Map<string, Row>();
   #ofBranches: readonly Row[] = [];
