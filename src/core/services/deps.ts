@@ -109,17 +109,18 @@ export interface WriteOptions {
   /** Only ChangeSecrets has these two fields. */
   readonly protectProduction?: boolean | undefined;
   readonly allowedVariables?: readonly string[] | undefined;
+  /** Only PutSecretValue has it, and rejects one that is not the running rotation's. */
+  readonly rotationToken?: string | undefined;
 }
 
 export function writeOptionsIn(request: object): WriteOptions | undefined {
   const fields: WriteOptions = request;
   const rejectBreaks = fields.rejectBreaks === true;
   const overrideProtection = fields.overrideProtection === true;
-  const { plainEnvironments, protectProduction, allowedVariables } = fields;
+  const { plainEnvironments, protectProduction, allowedVariables, rotationToken } = fields;
   const reason = fields.overrideReason?.trim();
-  if (!rejectBreaks && !overrideProtection && !protectProduction && !allowedVariables?.length) {
-    return undefined;
-  }
+  const isPlain = !rejectBreaks && !overrideProtection && !protectProduction && !rotationToken;
+  if (isPlain && !allowedVariables?.length) return undefined;
   return {
     rejectBreaks,
     overrideProtection,
@@ -127,5 +128,6 @@ export function writeOptionsIn(request: object): WriteOptions | undefined {
     plainEnvironments,
     protectProduction,
     allowedVariables,
+    rotationToken,
   };
 }

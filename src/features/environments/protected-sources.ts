@@ -7,8 +7,9 @@
 //
 // A leased login is made with its superuser's secret, which may be in any folder. So a write to
 // `admin/postgres` reaches `shop/prod/` if the leased secret `shop/prod/db` names it.
+import { sharedSecrets } from "../../core/services/walk-secrets.ts";
 import type { QueryView, StateView } from "../../core/machine/state-view.ts";
-import { definitionName } from "../../contract/environment-definition.ts";
+import { concernsDefinition, definitionName } from "../../contract/environment-definition.ts";
 import { enclosingFolders } from "./shared/reach.ts";
 import { folderOf } from "../../contract/references.ts";
 import { indexedDefinitions } from "./definitions.ts";
@@ -44,6 +45,7 @@ export class ProtectedSources {
   #leasedBySuperuser = new Map<string, string[]>();
   /** These are the store's counters at the time when each of the two steps began. */
   readonly #seen = { protections: -1, definitions: -1 };
+  #scan: { readonly protections: number; readonly folders: Promise<string[]> } | undefined;
 
   isLoaded(view: QueryView): boolean {
     return this.#seen.protections === view.changes.protections;
@@ -86,6 +88,18 @@ export class ProtectedSources {
   /** Returns the folders of all protected environments, and of those about to be protected. */
   listAll(): readonly string[] {
     return [...new Set([...this.#definitionNames.map(folderOf), ...this.pendingSources.keys()])];
+  }
+
+  /** Finds the protected environments without the index, in one walk for all waiting writes. */
+  scanAll(view: QueryView): Promise<readonly string[]> {
+    const { protections } = view.changes;
+    if (this.#scan?.protections !== protections) {
+      const walk = sharedSecrets(view, ({ definition }) => definition?.isProtected === true, {
+        isNamed: concernsDefinition,
+      });
+      this.#scan = { protections, folders: Array.fromAsync(walk, ({ name }) => folderOf(name)) };
+    }
+    return this.#scan.folders;
   }
 
   #collectSources(view: QueryView): void {

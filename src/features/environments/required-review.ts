@@ -6,6 +6,7 @@
 // Nothing is decrypted, so a rejection tells nothing about a value.
 import { definitionName } from "../../contract/environment-definition.ts";
 import { refuseCall, type ErrorDetailsByCode } from "../../contract/errors/errors.ts";
+import { markIn } from "../../contract/sensitive.ts";
 import { federatedPersonOf } from "../../core/access/principal.ts";
 import type { ProtectionOutcome } from "../../core/consensus/raft-group.ts";
 import type { Step } from "../../core/machine/change-secrets.ts";
@@ -13,7 +14,7 @@ import type { StateView } from "../../core/machine/state-view.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import type { SecretRotation } from "../../core/secrets/rotation.ts";
 import { folderResource } from "../../core/services/access/folder-resource.ts";
-import { ownGrantOf } from "../../core/services/access/held-grants.ts";
+import { holdsGrant, ownGrantOf } from "../../core/services/access/held-grants.ts";
 import type { PlannedSecret } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { isMet, unlessDenied, type CallerInState } from "../../core/services/requirements.ts";
@@ -132,7 +133,11 @@ function has(view: View, folder: string, name: string): boolean {
 
 function needsReview(call: OperationCall, { before, after, steps }: PlannedSecret): boolean {
   const staysDeleted = [before, after].every((each) => !each || each.deletion !== undefined);
-  return !staysDeleted && steps.some((step) => isReviewed(call, step, before?.rotation));
+  if (staysDeleted) return false;
+  // A setting is neither masked nor hidden at a sync's destination. Removing the mark is safe.
+  const mark = markIn(after?.tags);
+  const isMarked = mark !== undefined && mark !== markIn(before?.tags);
+  return isMarked || steps.some((step) => isReviewed(call, step, before?.rotation));
 }
 
 /** Protection exempts every step of a rotation. A review exempts only what its function does. */
@@ -151,12 +156,27 @@ function isReviewed(
   }
   if (!isOfRotation(step) || rotation?.run?.state !== "running") return false;
   // A built-in function writes as a job of the node, so a client's step is not the function's.
-  // An external function never uses single sign-on, so a signed-in person's step is not either.
-  const isBuiltIn = findBuiltInFunction(view, rotation) !== undefined;
-  return isBuiltIn || federatedPersonOf(call.caller.principal) !== undefined;
+  return findBuiltInFunction(view, rotation) !== undefined || !mayBeFunction(call, step);
+}
+
+/**
+ * An external function never uses single sign-on. Only the function knows the RotationToken, but
+ * AWS's functions do not send it. So a value without it passes unless its writer is a user with a
+ * grant, as people are. Moving a label can make only the function's own value current.
+ */
+function mayBeFunction(call: OperationCall, step: Step): boolean {
+  const { principal } = call.caller;
+  if (federatedPersonOf(principal) !== undefined) return false;
+  if (step.kind !== "put_secret_value" || call.deps.writeOptions?.rotationToken) return true;
+  return principal.serviceTokenName !== undefined || !holdsGrant(call, step.name);
+}
+
+function isOfRotation({ kind }: Step): boolean {
+  return ["change_rotation", "put_secret_value", "update_version_stage"].includes(kind);
 }
 
 /** Whether a step that protection exempts may still need a review. */
-export function isOfRotation({ kind }: Step): boolean {
-  return ["change_rotation", "put_secret_value", "update_version_stage"].includes(kind);
+export function mayNeedReview(step: Step): boolean {
+  const marks = step.kind === "tag_resource" && markIn(step.tags) !== undefined;
+  return marks || isOfRotation(step);
 }

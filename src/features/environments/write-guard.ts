@@ -46,8 +46,7 @@ import { planUntilApplied } from "../../core/services/change-records.ts";
 import { plannedView } from "../../core/services/secrets/batch-steps.ts";
 import { withEndedAccess } from "../grants/api.ts";
 import { withAcceptance } from "./accept-definitions.ts";
-import { checkReview, isOfRotation } from "./required-review.ts";
-import { enclosingFolders } from "./shared/reach.ts";
+import { checkReview, mayNeedReview } from "./required-review.ts";
 import { withProtectionEvents } from "./protection-events.ts";
 
 type Planned = ReadonlyMap<string, PlannedSecret>;
@@ -130,7 +129,7 @@ export class WriteGuard {
 
   /**
    * An exempt write is checked for lock-outs if its request asks for that. A client's step of a
-   * rotation may need a review, and that check is part of the other two.
+   * rotation, or a setting's mark, may need a review. That check is part of the other two.
    */
   chooseCheck(deps: ServiceDeps, footprint: Footprint): "outcome" | "lockOuts" | "review" | "none" {
     const { view } = deps.group;
@@ -149,7 +148,7 @@ export class WriteGuard {
     const mayRetag = changesKeys ?? steps.some(isTagging);
     if (mayReach && rejectsBreaks && mayRetag) return "lockOuts";
     const isOfClient = deps.operation !== undefined && !isExemptOperation(deps);
-    return mayReach && isOfClient && steps.some(isOfRotation) ? "review" : "none";
+    return mayReach && isOfClient && steps.some(mayNeedReview) ? "review" : "none";
   }
 
   async findReached(call: OperationCall, footprint: Footprint): Promise<readonly string[]> {
@@ -201,8 +200,7 @@ export class WriteGuard {
     } catch (error) {
       // Without the index, no folder can be listed. Writes must go on while it is being rebuilt.
       rethrowUnlessRebuilding(error);
-      // The check of a review needs no index, except to find the environments that use a source.
-      const known = [...footprint.names.flatMap(enclosingFolders), ...this.#sources.listAll()];
+      const known = await this.#sources.scanAll(call.deps.group.view);
       const planned = isSecretWrite(write) ? planSteps(call.deps.group, write) : new Map();
       const passed = checkReview(call, planned, known);
       requireSameLeader();

@@ -66,6 +66,44 @@ describe("an environment that requires a review", () => {
     await t.node.call("TagResource", { secretId: "shop/prod/HOST", tags }, t.dana);
   });
 
+  it("rejects a setting's mark, which can be proposed, but not its removal", async () => {
+    const secretId = "shared/HOST";
+    const tags = [{ key: plainTag, value: "true" }];
+    await assert.rejects(t.node.call("TagResource", { secretId, tags }, t.dana), needsReview);
+    const marking = [{ name: "shop/prod/HOST", action: "update", tags }];
+    await assert.rejects(write(marking, t.dana), needsReview);
+
+    await approve(marking);
+
+    await t.node.call("UntagResource", { secretId: "shop/prod/HOST", tagKeys: [plainTag] }, t.dana);
+  });
+
+  it("covers its sources while the index is being rebuilt", async () => {
+    await write([define("shop/eu/", { include: ["more/"] })], administrator);
+    await switchTo({ name: "shop/eu/", requiresReview: true }, administrator);
+
+    t.node.group.view.isIndexComplete = () => false;
+
+    await assert.rejects(write([put("more/PORT", "new")], administrator), /shop\/eu\/ requires/);
+    await write([put("keys/OTHER", "new")], t.dana);
+  });
+
+  it("lets no user with a grant write the value of an external function", async () => {
+    const secretId = "shop/prod/HOST";
+    const own = { name: "own", url: "https://127.0.0.1:1/rotate" };
+    await t.node.call("RegisterRotationFunction", own);
+    const rotationLambdaArn = randomValue.replace("random-value", own.name);
+    const rotation = { secretId, rotationLambdaArn, clientRequestToken: randomUUID() };
+    const { versionId } = await t.node.call("RotateSecret", { ...rotation, ...emergency });
+    const value = { secretString: "next", versionStages: ["AWSPENDING"] };
+    const pending = { secretId, clientRequestToken: versionId, ...value };
+
+    await assert.rejects(t.node.call("PutSecretValue", pending, t.dana), needsReview);
+    const guessed = { ...pending, rotationToken: randomUUID() };
+    await assert.rejects(t.node.call("PutSecretValue", guessed, t.dana), /RotationToken/);
+    await t.node.call("PutSecretValue", pending, administrator);
+  });
+
   it("rejects the end of a nested environment, whose secrets it would get", async () => {
     const deletion = { name: "shared/dev/.environment", action: "delete" };
 

@@ -1,6 +1,7 @@
 // Finds the grants by which a caller manages or owns a folder.
 import type { Grant } from "../../../generated/record-types.ts";
 import { includesLevel } from "../../access/grant-policy.ts";
+import { contains, secretPrefix } from "../../access/grant-scope.ts";
 import { effectivePolicies } from "../authorization/effective-policies.ts";
 import type { CallerInState } from "../requirements.ts";
 
@@ -22,6 +23,15 @@ export function listManaging(call: CallerInState, prefix: string): readonly Gran
 /** The grant by which the caller owns the folder permanently, and without a boundary. */
 export function ownGrantOf(call: CallerInState, prefix: string): Grant | undefined {
   return listDelegable(call).find((grant) => isOwnership(grant) && prefix.startsWith(grant.prefix));
+}
+
+/** Whether any grant of the caller covers the secret, also one from an access request. */
+export function holdsGrant({ deps: { access }, caller }: CallerInState, name: string): boolean {
+  const effective = effectivePolicies(caller.principal, access.known, access.clock.now());
+  return (
+    typeof effective !== "string" &&
+    effective.identity.some((it) => "grant" in it && contains(it.grant.prefix, secretPrefix(name)))
+  );
 }
 
 export function ownsAnyFolder(call: CallerInState): boolean {

@@ -10,13 +10,20 @@ import { FleetStage } from "./protection/fleet-stage.ts";
 import { NodeStage } from "./protection/node-stage.ts";
 import type { Stage } from "./protection/stage.ts";
 
-async function play(stage: Stage, seed: number, seen: Set<string>): Promise<void> {
+/** Calls `prepare` once the environments require a review. */
+async function play(
+  stage: Stage,
+  seed: number,
+  seen: Set<string>,
+  prepare?: () => Promise<void>,
+): Promise<void> {
   const attack = await Attack.open(stage, seed, seen);
   for (const name of attack.app.environments) {
     await stage
       .client()
       .setEnvironmentProtection({ name, isProtected: true, requiresReview: true });
   }
+  await prepare?.();
   const read = async () => (await attack.read()).map((each) => each?.served.get("administrator"));
   let before = await read();
   for (let count = 0; count < 60; count += 1) {
@@ -64,6 +71,15 @@ describe("environments that require a review, under random writes", () => {
       await play(await FleetStage.open(), seed, seen);
     });
   }
+
+  it("change for no single person after a failover", async () => {
+    const seenThere = new Set<string>();
+    for (const seed of seeds(6)) {
+      const stage = await FleetStage.open();
+      await play(stage, seed, seenThere, () => stage.failOver());
+    }
+    assert.ok(seenThere.has("rejected PutSecretValue") && seenThere.has("emergency"));
+  });
 
   it("change for no single person, through every API", async () => {
     await using node = await startDevNode();

@@ -8,7 +8,7 @@ import { functionAt } from "../../../../../src/features/rotation/function-at.ts"
 import { RotationScheduler } from "../../../../../src/features/rotation/rotation-scheduler.ts";
 import { stateFrom } from "../../../../support/kept-state.ts";
 import { authenticate, clientOf } from "../../../replication/oracle/clients.ts";
-import { from, ProtectedFleet } from "../../../replication/protected-fleet.ts";
+import { from, ProtectedFleet, to } from "../../../replication/protected-fleet.ts";
 import { foundersOf } from "../../../replication/region-in-process.ts";
 import { writeWith, type Credentials, type Outcome, type Stage, type Write } from "./stage.ts";
 
@@ -19,6 +19,8 @@ export class FleetStage implements Stage {
   readonly apis = ["gRPC"] as const;
   readonly hasLeases = true;
   readonly regions: ProtectedFleet;
+  /** This region takes the writes. */
+  #active: string = from;
 
   private constructor(regions: ProtectedFleet) {
     this.regions = regions;
@@ -29,10 +31,10 @@ export class FleetStage implements Stage {
   }
 
   get view(): Stage["view"] {
-    return this.regions.america.group.view;
+    return this.regions.fleet.region(this.#active).group.view;
   }
 
-  client(credentials?: Credentials, regionName: string = from): HoldfastClient {
+  client(credentials?: Credentials, regionName = this.#active): HoldfastClient {
     const region = this.regions.fleet.region(regionName);
     if (credentials === undefined) return clientOf(region);
     const principal = authenticate(region, { token: credentials.token });
@@ -47,7 +49,7 @@ export class FleetStage implements Stage {
   }
 
   async finishRotations(): Promise<void> {
-    const { parts, service } = this.regions.america;
+    const { parts, service } = this.regions.fleet.region(this.#active);
     const due = new Set<() => void>();
     const errors: unknown[] = [];
     const scheduler = new RotationScheduler({
@@ -72,6 +74,14 @@ export class FleetStage implements Stage {
     }
     await scheduler.close();
     assert.deepEqual(errors, []);
+  }
+
+  async failOver(): Promise<void> {
+    const { regions } = this;
+    await regions.europe.call("SetStandIn", { region: from, enabled: true });
+    await regions.protect({ standby: true });
+    await regions.europe.call("FailOver", { from });
+    this.#active = to;
   }
 
   /** Returns a function that brings both regions back to their present state. */
