@@ -24,6 +24,10 @@ export async function reportError(error: unknown, current: Command): Promise<num
   if (isCallError(error) && error.code === "unrecognized_client") {
     const hint = (await import("./core/workload.ts")).explainRejection(error, current);
     if (hint !== undefined) ownHints.set(error, hint);
+    // AWS's message calls the token invalid, although it may only be meant for another folder.
+    if (hint !== undefined && error.binding === undefined) {
+      error.message = "The server does not trust this workload for this command";
+    }
   }
   if (!mayBeMistyped(error)) return reportFailure(error, current);
   const { nearMatches } = await import("./guesses/names.ts");

@@ -70,7 +70,7 @@ function remedyFor(denial: Denial, level: string | undefined): string {
   if (requestable !== undefined) return requestAdvice(requestable);
   // That action would reveal every name, and a grant includes a list of its own folder.
   if (action === "secretsmanager:ListSecrets") {
-    return "Ask an administrator for a grant on the folder.";
+    return "Ask an owner of the folder for access to it.";
   }
   const use = keyGrantFor(action);
   if (use !== undefined && resource !== undefined) {

@@ -183,6 +183,12 @@ export const hazardTable = {
       `Every pull request has that subject, so anyone who can push a branch would reach ${opened} without a review.`,
     "Trust the subject of a branch instead, or give pull requests a folder of previews.",
   ),
+  shared_with_previews: row(
+    { environment: "shop/prod/" },
+    ({ environment }) =>
+      `The code of every pull request that has a preview could read the values of ${environment}.`,
+    "Let previews include an environment such as staging instead.",
+  ),
   binding_without_subject: row(
     { principal: "role/deployer" },
     ({ principal }) =>

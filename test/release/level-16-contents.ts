@@ -73,6 +73,6 @@ export async function observeEnvironments(site: Site) {
   return {
     variables: await observeProject(site.project()),
     definitions: JSON.parse(listed) as unknown,
-    history: await site.json("history MAPS_KEY -e prod"),
+    history: await site.json("secret history cafe/prod/MAPS_KEY"),
   };
 }

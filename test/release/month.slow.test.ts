@@ -323,6 +323,6 @@ describe("a month in a team's life", function () {
     await ada("holdfast secret readers shop/prod/MAPS_KEY", /pat@/);
     await lee("holdfast sync run actions -e shop/prod/", /current/);
     await ada("holdfast env list", /shop\/previews\/1\//);
-    await ada("cd shop; holdfast history PORT -e prod", /dana@example.com, approved by lee@/);
+    await ada("cd shop; holdfast history PORT -e prod", /lee@example.com.*proposed by dana@/);
   });
 });

@@ -108,6 +108,7 @@ export async function applyPlan(
   return {
     json: { Plan, Batches: batches, DryRun: isDryRun, ...effectJson(checked.effect) },
     text: [...lines, outcome].join("\n"),
+    rows: planRows(items),
     isFailure: items.some(({ action }) => action === "cannot"),
   };
 }
@@ -120,9 +121,14 @@ async function check(client: HoldfastClient, changes: readonly Change[]): Promis
   return await checkChanges(client, changes, { onProgress });
 }
 
-export function planLines(
-  items: readonly Record<"action" | "name" | "detail", string>[],
-): readonly string[] {
+type PlanLine = Record<"action" | "name" | "detail", string>;
+
+/** Returns the rows of the format `text`. */
+export function planRows(items: readonly PlanLine[]): string[][] {
+  return items.map(({ action, name, detail }) => [action, name, detail]);
+}
+
+export function planLines(items: readonly PlanLine[]): readonly string[] {
   const width = items.reduce((widest, { name }) => Math.max(widest, Math.min(name.length, 60)), 0);
   return items.map(({ action, name, detail }) =>
     oneLine(`${action.padEnd(7)}  ${name.padEnd(width)}  ${detail}`).trimEnd(),

@@ -160,14 +160,9 @@ export const commands = [
     .option("--since <time>", `all changes from a time, ${timeExamples}`, pastTime)
     .option("--until <time>", "only the changes before a time", time)
     .option("--csv", "print CSV")
-    .details(
-      "With a variable and no other option, it shows the versions of that variable's secret.\n" +
-        "Exits with 1 if you may not see one of the environment's sources.",
-    )
+    .details("Exits with 1 if you may not see one of the environment's sources.")
     .run(async (name: string | undefined, options: HistoryOptions, self: Command) =>
-      name !== undefined && (options.since ?? options.until ?? options.csv) === undefined
-        ? (await import("../environment/show.ts")).history(name, options, self)
-        : (await import("../environment/history.ts")).showHistory(name, options, self),
+      (await import("../environment/history.ts")).showHistory(name, options, self),
     ),
 
   command(

@@ -4,7 +4,7 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
 import { planDeletion } from "../../features/environments/shared/plan-definition.ts";
 import { effectJson } from "../changes/effect.ts";
-import { planLines } from "../changes/plan.ts";
+import { planLines, planRows } from "../changes/plan.ts";
 import { CommandFailure, unlessDenied } from "../core/errors.ts";
 import type { Output } from "../core/output.ts";
 import { apply, check, type DefineOptions, type Plan } from "./define.ts";
@@ -25,15 +25,15 @@ export async function remove(name: string, options: DefineOptions, self: Command
     throw new CommandFailure(code, `Nothing was changed: ${problem}`, advice);
   }
   const { changes, leased } = deletion;
-  const lines = planLines([
+  const items = [
     ...changes.map((each) => ({ ...each, detail: "" })),
     ...leased.map((each) => ({ action: "keep", name: each, detail: "it is leased" })),
-  ]);
+  ];
   const checked = await check(session, changes, options);
   const plan: Plan = {
     ...checked,
     changes,
-    lines,
+    lines: planLines(items),
     verbs: ["Would delete", "Deleted"],
     needsConsent: true,
   };
@@ -48,6 +48,7 @@ export async function remove(name: string, options: DefineOptions, self: Command
       ...effectJson(checked.effect),
     },
     text: DryRun ? text : `${text} ${await undoAdvice(session)}`,
+    rows: planRows(items),
   };
 }
 

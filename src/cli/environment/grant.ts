@@ -9,6 +9,8 @@ import { folderOfReaders } from "../../base/share-holders.ts";
 import type { PutGrantResponse } from "../../generated/public-contract.ts";
 import { isCallError, UsageError, unlessDenied } from "../core/errors.ts";
 import { printEachWarning, printWarning, reply, type Output } from "../core/output.ts";
+import { passHazards } from "../core/hazards.ts";
+import { findShareHazards } from "../../features/environments/shared/trust-hazards.ts";
 import { warnIfMistyped } from "../guesses/names.ts";
 import { shareLines, shareMissing } from "../changes/sharing.ts";
 import { folderPrefix } from "../../base/folder-prefix.ts";
@@ -104,9 +106,13 @@ export async function grantAccess(
   ...[holder, level, prefixes, options, self]: [string, Level, string[], GrantOptions, Command]
 ): Promise<Output> {
   warnIfKey(prefixes, (key) => commandLine("key grant", key, holder, "decrypt"), self);
+  const readers = folderOfReaders(holder);
+  for (const source of prefixes) {
+    if (readers === undefined || level === "list") break;
+    await passHazards(await findShareHazards(client, { folder: readers, source }), self);
+  }
   const granting = new Granting(client, { holder, level, ...options }, self);
   const responses = await changeEach(prefixes, (prefix) => granting.put(level, prefix), self);
-  const readers = folderOfReaders(holder);
   if (readers !== undefined && responses.size > 0) await warnIfMistyped(client, readers, self);
   const outputs = new Map<string, Output>();
   for (const [prefix, response] of responses) {

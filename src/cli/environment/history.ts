@@ -1,4 +1,4 @@
-// `holdfast history` of a whole environment.
+// `holdfast history` of an environment, or of one of its variables.
 import type { Command } from "commander";
 import { durationOf } from "../../base/time-text.ts";
 import { pagesOf } from "../../contract/pages.ts";
@@ -77,6 +77,9 @@ export async function showHistory(
   for (const gap of gaps) printWarning(`Some changes may be missing. ${gap}`, self);
   if (completeSince !== undefined) printWarning(describeEndOfRecords(completeSince), self);
   if (hasMore) printWarning("These are the newest changes. For more, add --since.", self);
+  if (variable !== undefined && changes.length === 0 && (since ?? until) === undefined) {
+    session.require(variable);
+  }
   const isUnmatched = changes.length === 0 && session.isBareFolder && session.isEmpty;
   const outcome = { isFailure: gaps.length > 0 || isUnmatched, isUnmatched };
   if (csv) return { text: formatHistoryCsv(changes, home), ...outcome };

@@ -12,7 +12,7 @@ import type { Rename } from "../../features/environments/shared/renamed-referenc
 import { withShares } from "../../features/environments/shared/shares.ts";
 import { checkChanges } from "../changes/check.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
-import { planLines } from "../changes/plan.ts";
+import { planLines, planRows } from "../changes/plan.ts";
 import { splitIntoBatches } from "../core/batches.ts";
 import { CommandFailure, firstRemedies, HazardError, UsageError } from "../core/errors.ts";
 import { passHazards } from "../core/hazards.ts";
@@ -100,6 +100,7 @@ async function applyRename(
   return {
     json: { Folders: [...wanted.keys()], Plan, DryRun: dryRun, ...effectJson(checked.effect) },
     text: [...lines, summary(dryRun ? "Would rename" : "Renamed")].join("\n"),
+    rows: planRows(rows),
   };
 }
 

@@ -23,7 +23,7 @@ import {
   formatOrigin,
 } from "../../features/environments/shared/variables.ts";
 import { absoluteId } from "../../contract/references.ts";
-import { planLines } from "../changes/plan.ts";
+import { planLines, planRows } from "../changes/plan.ts";
 import { splitIntoBatches } from "../core/batches.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
 import { printWarning, printEachWarning, type Output } from "../core/output.ts";
@@ -260,6 +260,7 @@ async function submit(
   return {
     json: { ...json, ...effectJson(effect) },
     text: [...lines, summary(dryRun ? "Would change" : "Changed")].join("\n"),
+    rows: planRows(rows),
   };
 }
 

@@ -1,9 +1,7 @@
-// `holdfast get` and `list`, which show what `run` would give on this machine, and the history of
-// one variable's secret.
+// `holdfast get` and `list`, which show what `run` would give on this machine.
 import type { Command } from "commander";
 import { textOf } from "../../base/bytes.ts";
-import { oneLine, printErr } from "../../base/terminal.ts";
-import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { oneLine } from "../../base/terminal.ts";
 import { isGuardedInEnvironment } from "../../features/environments/shared/guarded-names.ts";
 import {
   isSetting,
@@ -11,7 +9,6 @@ import {
   type Variable,
 } from "../../features/environments/shared/variables.ts";
 import { inFolder, ResolveError, type Template } from "../../contract/references.ts";
-import { isInteractive } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
 import { embedded, type EnvFile } from "../run/environment.ts";
@@ -173,35 +170,6 @@ async function addValues(
     rows.set(name, { ...row, Value, ...(Value === undefined && { Note: "binary" }) });
   }
   return problems;
-}
-
-/** Of the secret that holds the variable, or that held it until it was unset. */
-export async function history(
-  name: string,
-  options: EnvironmentOptions,
-  self: Command,
-): Promise<Output> {
-  const environment = await environmentOf(options.environment);
-  using session = await openEnvironment({ ...environment, only: name }, "read", self);
-  const variable = session.variables.get(name);
-  const named = session.folders
-    .flatMap(({ prefix, secrets }) => secrets.filter((each) => each.name === prefix + name))
-    .at(-1);
-  const secret = variable?.secret ?? named ?? session.require(name).secret;
-  if (secret.name !== session.home + name) {
-    session.warnOfGaps(self);
-    printWarning(`${name} comes from ${secret.name}, so this is the history of that secret.`, self);
-  }
-  if (named?.isDeleted === true && named !== secret) {
-    printWarning(
-      `For its removed override, run ${quotedCommand("secret history", named.name)}.`,
-      self,
-    );
-  }
-  if (isInteractive(self)) {
-    printErr("For the changes that reached it through includes and references, add --since.\n");
-  }
-  return await (await import("../changes/undo.ts")).history(session.client, secret.name, self);
 }
 
 interface Row {

@@ -285,7 +285,8 @@ describe("an environment's past on the command line", () => {
 
   it("undoes one variable of a change, by the ID in that variable's history", async () => {
     await lead.typed("set -e prod KEY=key-2 PORT=8080");
-    const [, id] = /\t([\da-f]{8})\n/.exec(await lead.typed("history PORT -e prod -o text")) ?? [];
+    const [id] = (await lead.typed("history PORT -e prod -o text")).split("\t");
+    await fails("history PROT -e prod", /no variable PROT/);
 
     await fails(`undo ${id} MAIL -e prod --yes`, /did not change MAIL/);
     await lead.typed(`undo ${id} PORT -e prod --yes`);

@@ -37,10 +37,9 @@ describe("inherited variables on the command line", () => {
     assert.match(await dana.ok("list -e APP/dev/"), /APP\/dev\/HOST \(hides APP\/base\/HOST\)/);
     assert.match(await dana.ok("unset -e APP/dev/ HOST OLD"), /now comes from APP\/base\/HOST/);
 
-    assert.match(await dana.ok("history -e APP/dev/ OLD"), /dana.*deleted|deleted.*dana/);
-    const { stdout, stderr } = await dana.type("history -e APP/dev/ HOST");
-    assert.match(stdout, /created/);
-    assert.match(stderr, /comes from APP\/base\/HOST[^]*secret history APP\/dev\/HOST/);
+    assert.match(await dana.ok("history -e APP/dev/ OLD"), /dana.*OLD removed/);
+    const changes = await dana.ok("history -e APP/dev/ HOST");
+    assert.match(changes, /HOST inherited again[^]*HOST overridden/);
   });
 
   it("keeps the order of an included environment's includes", async () => {

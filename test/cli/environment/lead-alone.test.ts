@@ -60,6 +60,36 @@ describe("without an administrator", () => {
     }
   });
 
+  it("a question about a level takes no conditions, which it would ignore", async () => {
+    const line = "access can dana-APP read APP/prod/ --with aws:SourceIp=127.0.0.1";
+    assert.match((await run(lead, line)).stderr, /not a level/);
+  });
+
+  it("an owner opens production to previews only with the override", async () => {
+    await node.holdfast(`env create ${app}/production/ --yes`);
+    const share = "access grant readers/APP/previews/ read APP/production";
+    for (const line of [
+      share,
+      `${share}/ --force`,
+      "env create APP/previews/1/ --include APP/production/ --share --yes",
+    ]) {
+      const { exitCode, stderr } = await run(lead, line);
+      assert.match(stderr, /every pull request that has a preview could read/);
+      assert.notEqual(exitCode, 0);
+    }
+
+    assert.equal((await run(lead, `${share}/ --override-protection`)).exitCode, 0);
+    assert.equal(
+      (await run(lead, "access grant readers/APP/previews/ read APP/base/")).exitCode,
+      0,
+    );
+  });
+
+  it("a script splits a plan at tabs", async () => {
+    const { stdout } = await run(lead, "set -e APP/dev/ KEY=five PORT=80 --dry-run -o text");
+    assert.equal(stdout, "update\tKEY\tsecret\ncreate\tPORT\tsetting\n");
+  });
+
   it("an owner lists the unused variables of their own folders", async () => {
     clock.advance(3 * 86_400_000);
     const { stdout } = await run(lead, "usage --unused 1 -o text");

@@ -12,7 +12,7 @@ interface Step {
   readonly secret: string;
 }
 
-interface Past extends Step {
+export interface Past extends Step {
   readonly space: Workspace;
   readonly at: string;
 }
@@ -50,13 +50,28 @@ async function findIds({ space, secret }: Past): Promise<Record<"ofRow" | "ofEnt
   return { ofRow: String(Changes[0]?.ChangeId), ofEntry: String(Entries[0]?.ChangeId) };
 }
 
-const ways: Record<string, (past: Past) => string | Promise<string>> = {
-  undo: async (past) => `undo ${(await findIds(past)).ofRow} -e APP/dev/`,
-  "undo --secret": async (past) =>
-    `undo ${(await findIds(past)).ofEntry} --secret APP/dev/${past.secret}`,
-  "restore -e": ({ at }) => `restore -e APP/dev/ --at ${at} --delete-new`,
-  "restore --prefix": ({ at }) => `restore --prefix APP/dev/ --at ${at} --delete-new`,
-  "secret rollback": ({ secret, at }) => `secret rollback APP/dev/${secret} --at ${at}`,
+/** Goes back, and accepts a hazard if it meets one. */
+type Way = (past: Past) => Promise<{ exitCode: number; isHazard: boolean; output: string }>;
+
+function typed(toLine: (past: Past) => string | Promise<string>): Way {
+  return async (past) => {
+    const line = `${await toLine(past)} --yes`;
+    const attempt = await past.space.here(line);
+    const isHazard = attempt.output.includes("add --force");
+    return { isHazard, ...(isHazard ? await past.space.here(`${line} --force`) : attempt) };
+  };
+}
+
+export const undo = typed(async (past) => `undo ${(await findIds(past)).ofRow} -e APP/dev/`);
+
+const commands: Record<string, Way> = {
+  undo,
+  "undo --secret": typed(
+    async (past) => `undo ${(await findIds(past)).ofEntry} --secret APP/dev/${past.secret}`,
+  ),
+  "restore -e": typed(({ at }) => `restore -e APP/dev/ --at ${at} --delete-new`),
+  "restore --prefix": typed(({ at }) => `restore --prefix APP/dev/ --at ${at} --delete-new`),
+  "secret rollback": typed(({ secret, at }) => `secret rollback APP/dev/${secret} --at ${at}`),
 };
 
 async function observe(space: Workspace) {
@@ -72,14 +87,14 @@ async function tick(): Promise<string> {
 }
 
 /** Returns the kind of step that was reversed. */
-export async function playWaysBack(node: DevNode, seed: number): Promise<string> {
+export async function playWaysBack(node: DevNode, seed: number, ways = commands): Promise<string> {
   const chance = new Chance(seed, 0);
   const steps = Array.from({ length: 4 }, () => chooseStep(chance));
   const last = chooseStep(chance);
   const story = `Seed ${seed}:\n${[...steps, last].map(({ line }) => line).join("\n")}\n`;
   let first: object | undefined;
   let kind = "nothing";
-  for (const [way, toLine] of Object.entries(ways)) {
+  for (const [way, goBack] of Object.entries(ways)) {
     const space = new Workspace(node);
     await space.store({ "keys/MAIL": "m" });
     await space.typed("env create APP/dev/ --use APP/keys/MAIL --yes");
@@ -95,10 +110,7 @@ export async function playWaysBack(node: DevNode, seed: number): Promise<string>
     // A rollback neither deletes a secret nor cancels a deletion.
     if (way === "secret rollback" && !isSameNames) continue;
 
-    const line = `${await toLine({ ...last, space, at })} --yes`;
-    const attempt = await space.here(line);
-    const isHazard = attempt.output.includes("add --force");
-    const { exitCode, output } = isHazard ? await space.here(`${line} --force`) : attempt;
+    const { exitCode, isHazard, output } = await goBack({ ...last, space, at });
 
     const after = await observe(space);
     const result = { exitCode, isHazard, ...after };

@@ -30,7 +30,7 @@ export type LevelOutcome = "allowed" | "denied" | "sources";
 export function parseLevelQuestion(
   call: OperationCall,
   holder: string,
-  { action, resource = "*" }: RequestOf<"TestAccess">,
+  { action, resource = "*", context = [], request }: RequestOf<"TestAccess">,
 ): LevelQuestion {
   const level = grantLevels.find((each) => each === action);
   if (level === undefined) {
@@ -39,6 +39,9 @@ export function parseLevelQuestion(
       "action",
       `be a level (${levels}) or an action such as secretsmanager:GetSecretValue`,
     );
+  }
+  if (context.length > 0 || request !== undefined) {
+    throw invalid("action", "be an action, and not a level, if conditions or a request are given");
   }
   // A secret that the caller may not see is taken for a folder, as a missing one is.
   const isSecret =

@@ -15,6 +15,7 @@ import { commandLine } from "../../../contract/commands/remedy.ts";
 import { pagesOf } from "../../../contract/pages.ts";
 import { folderOfReaders, sharedFolderOf, shareHolder } from "../../../base/share-holders.ts";
 import { findEnvironmentFolders, ignoreErrorCodes, type Change } from "./read-definitions.ts";
+import { findShareHazards } from "./trust-hazards.ts";
 import type { ApiClient } from "../../../contract/api-client.ts";
 
 export interface Share {
@@ -104,6 +105,8 @@ async function planShare(client: ApiClient, share: Share): Promise<PossibleShare
   }
   const mayShare = await isAllowed(client, "holdfast:PutGrant", source);
   if (!mayShare) return rejectShare(share, referToManager(share));
+  const [risk] = await findShareHazards(client, share);
+  if (risk !== undefined) return rejectShare(share, `${risk.message} ${risk.remedy}`);
   const target = await grantTarget(client, source);
   const { warnings } = await client.putGrant({ ...requestFor({ folder, target }), dryRun: true });
   return { ...share, target, warnings };

@@ -3,6 +3,7 @@ import { someOf } from "../../../base/text.ts";
 import type { ApiClient } from "../../../contract/api-client.ts";
 import { hazard, type Hazard } from "../../../contract/hazards.ts";
 import { pagesOf } from "../../../contract/pages.ts";
+import { folderOf } from "../../../contract/references.ts";
 import { fetchEnvironments } from "./read-definitions.ts";
 import { isProduction } from "./stages.ts";
 import { isOfPullRequests } from "../../grants/shared/pull-request-subject.ts";
@@ -21,6 +22,18 @@ export async function findTrustHazards(
   return opened.map((environment) =>
     hazard("pull_requests_trusted", { opened: environment, environment, isProtected: true }),
   );
+}
+
+/** A pull request's job can read whatever is shared with the folder of its preview. */
+export async function findShareHazards(
+  client: ApiClient,
+  { folder, source }: { readonly folder: string; readonly source: string },
+): Promise<readonly Hazard[]> {
+  if (!`${folder}/`.includes("/previews/")) return [];
+  const environments = await fetchEnvironments(client, { prefix: folderOf(source) });
+  return [...environments]
+    .filter(([name, it]) => it.isProtected && `${source}/`.startsWith(name))
+    .map(([environment]) => hazard("shared_with_previews", { environment, isProtected: true }));
 }
 
 /** GitHub's other claims, such as `ref`, can be those of the branch that a pull request targets. */
