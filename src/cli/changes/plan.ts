@@ -121,7 +121,7 @@ async function check(client: HoldfastClient, changes: readonly Change[]): Promis
   return await checkChanges(client, changes, { onProgress });
 }
 
-type PlanLine = Record<"action" | "name" | "detail", string>;
+export type PlanLine = Record<"action" | "name" | "detail", string>;
 
 /** Returns the rows of the format `text`. */
 export function planRows(items: readonly PlanLine[]): string[][] {

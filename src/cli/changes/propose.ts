@@ -81,7 +81,11 @@ export async function propose(
     ...(link === undefined ? [] : [`  ${link}`]),
     `  ${commandLine("proposal approve", proposalId)}`,
   ].join("\n");
-  return { json: { ...json, ProposalId: proposalId, Link: link }, text };
+  return {
+    json: { ...json, ProposalId: proposalId, Link: link },
+    text,
+    rows: [[proposalId, link ?? ""]],
+  };
 }
 
 export async function sendProposal(

@@ -1,4 +1,6 @@
 // The prompts and warnings with which a command offers to make a share.
+import { hazard } from "../../contract/hazards.ts";
+import { isProduction } from "../../features/environments/shared/stages.ts";
 import { secretNameIn } from "../../base/arn.ts";
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
@@ -102,7 +104,10 @@ export function adviseShare(
     const tokenFolder = isCallError(error) ? error.denial?.tokenFolder : undefined;
     // A share with the readers of another folder would not reach a service token.
     const isReader = tokenFolder === undefined || home.startsWith(tokenFolder);
-    if (mustAsk && isReader && source !== undefined && !source.startsWith(home)) {
+    if (source !== undefined && isProduction(source) && sharedFolderOf(home) !== home) {
+      const { remedy } = hazard("shared_with_previews", { environment: source });
+      firstRemedies.set(error as Error, remedy);
+    } else if (mustAsk && isReader && source !== undefined && !source.startsWith(home)) {
       const command = shareCommand({ folder: sharedFolderOf(home), source });
       const condition =
         tokenFolder === undefined ? ` That is enough if you have a grant to read ${home}.` : "";

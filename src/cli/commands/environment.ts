@@ -160,7 +160,7 @@ export const commands = [
     .option("--since <time>", `all changes from a time, ${timeExamples}`, pastTime)
     .option("--until <time>", "only the changes before a time", time)
     .option("--csv", "print CSV")
-    .details("Exits with 1 if you may not see one of the environment's sources.")
+    .details("Exits with 1 if changes may be missing, because you may not see or read a source.")
     .run(async (name: string | undefined, options: HistoryOptions, self: Command) =>
       (await import("../environment/history.ts")).showHistory(name, options, self),
     ),

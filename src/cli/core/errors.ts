@@ -289,6 +289,8 @@ const tooManySeconds = /at '\w+Seconds' .* less than or equal to (\d+)/;
 
 function hintFor(error: HoldfastError, command: Command): string {
   const { code, decisionId, message } = error;
+  // The client rejects a token with a line break itself, so that token has not expired.
+  if (code === "unrecognized_client" && error.requestId === undefined) return helpHint(command);
   const hint = ownHints.get(error) ?? hints[code];
   const [, maxSeconds] = tooManySeconds.exec(message) ?? [];
   if (maxSeconds !== undefined) return `The longest duration is ${durationOf(Number(maxSeconds))}.`;

@@ -16,7 +16,7 @@ import {
   definitionChange,
 } from "../../features/environments/shared/plan-definition.ts";
 import type { Hazard } from "../../contract/hazards.ts";
-import { planLines } from "../changes/plan.ts";
+import { planLines, planRows, type PlanLine } from "../changes/plan.ts";
 import { type Change } from "../core/batches.ts";
 import { CommandFailure, firstRemedies, HazardError, UsageError } from "../core/errors.ts";
 import { confirmPlan, type ProposeOptions, mayPrompt } from "../core/input.ts";
@@ -175,6 +175,7 @@ async function define(
     return { json: { ...json, Changed: false, LockedOut: [] }, text };
   }
   const { changes, remarks, hazards } = await planDefinition(session, wanted);
+  const changed = differences(before ?? emptyDefinition, wanted);
   const submit = async (choices: DefineOptions): Promise<Output> => {
     const checked = await check(session, changes, choices).catch(adviseShare(session, wanted.uses));
     const { effect } = checked;
@@ -182,7 +183,7 @@ async function define(
     const plan: Plan = {
       ...checked,
       changes,
-      lines: [...differences(before ?? emptyDefinition, wanted), ...remarks.map(oneLine)],
+      lines: [...planLines(changed), ...remarks.map(oneLine)],
       verbs: before ? ["Would update", "Updated"] : ["Would create", "Created"],
       hazards,
       needsConsent: mayPrompt(self) && shares.length > 0,
@@ -195,8 +196,11 @@ async function define(
       LockedOut: lockedOut,
       ...effectJson(effect),
     };
-    if (!choices.propose) return { json: result, text: await apply(session, plan, choices, self) };
-    return propose(session, { ...plan, json: result }, { ...choices, yes: true }, self);
+    if (choices.propose) {
+      return propose(session, { ...plan, json: result }, { ...choices, yes: true }, self);
+    }
+    const text = await apply(session, plan, choices, self);
+    return { json: result, text, rows: planRows(changed) };
   };
   if (options.propose) return submit(options);
   let output: Output;
@@ -264,15 +268,13 @@ function offlineMs(definition: Definition | undefined): number {
   return durationMs(definition?.offline ?? "0s");
 }
 
-function differences(before: Definition, after: Definition): readonly string[] {
-  return planLines(
-    [...fields, "offline" as const].flatMap((action) => {
-      const [was = "", now = ""] = [before, after].map((each) =>
-        [each[action] ?? "off"].flat().join(", "),
-      );
-      return was === now ? [] : { action, name: now || "nothing", detail: was && `(was ${was})` };
-    }),
-  );
+function differences(before: Definition, after: Definition): readonly PlanLine[] {
+  return [...fields, "offline" as const].flatMap((action) => {
+    const [was = "", now = ""] = [before, after].map((each) =>
+      [each[action] ?? "off"].flat().join(", "),
+    );
+    return was === now ? [] : { action, name: now || "nothing", detail: was && `(was ${was})` };
+  });
 }
 
 export async function check(

@@ -81,6 +81,7 @@ export async function importEnvironment(
   return {
     json: { ...output.json, Verified, Mismatches, Unverified },
     text: lines.join("\n"),
+    rows: [...(output.rows ?? []), ...Mismatches.map((name) => ["mismatch", name, ""])],
     isFailure: Mismatches.length > 0,
   };
 }

@@ -107,9 +107,10 @@ export async function grantAccess(
 ): Promise<Output> {
   warnIfKey(prefixes, (key) => commandLine("key grant", key, holder, "decrypt"), self);
   const readers = folderOfReaders(holder);
-  for (const source of prefixes) {
-    if (readers === undefined || level === "list") break;
-    await passHazards(await findShareHazards(client, { folder: readers, source }), self);
+  if (readers !== undefined && level !== "list") {
+    for (const source of prefixes) {
+      await passHazards(await findShareHazards(client, { folder: readers, source }), self);
+    }
   }
   const granting = new Granting(client, { holder, level, ...options }, self);
   const responses = await changeEach(prefixes, (prefix) => granting.put(level, prefix), self);

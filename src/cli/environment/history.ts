@@ -77,6 +77,7 @@ export async function showHistory(
   for (const gap of gaps) printWarning(`Some changes may be missing. ${gap}`, self);
   if (completeSince !== undefined) printWarning(describeEndOfRecords(completeSince), self);
   if (hasMore) printWarning("These are the newest changes. For more, add --since.", self);
+  // This throws for a misspelled name, and suggests the right one.
   if (variable !== undefined && changes.length === 0 && (since ?? until) === undefined) {
     session.require(variable);
   }

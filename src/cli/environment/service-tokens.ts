@@ -1,4 +1,5 @@
 // Does the work of `holdfast token`.
+import { isPreviews } from "../run/token-mismatch.ts";
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
@@ -243,7 +244,7 @@ async function warnIfEmpty(client: HoldfastClient, prefix: string, self: Command
   if (listed === undefined || listed.folders.length + listed.secretList.length > 0) return;
   const defined = await unlessDenied(client.listEnvironments({ prefix }));
   if (defined?.environments.length !== 0) return;
-  await warnOfEmpty(client, prefix, self);
+  if (!isPreviews(prefix)) await warnOfEmpty(client, prefix, self);
 }
 
 function describeCredential({

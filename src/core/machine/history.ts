@@ -55,6 +55,8 @@ export interface Authors {
   readonly principal?: Principal | undefined;
   /** The person whose change the caller has approved, as `personOf` gives them. */
   readonly proposer?: string | undefined;
+  /** The caller has passed a required review alone. */
+  readonly isEmergency?: boolean | undefined;
 }
 
 /**
@@ -72,14 +74,21 @@ export function historyStamp(
   return isAhead ? { author, clockAt: times.clock } : { author };
 }
 
-function authorOf(command: Command, { principal, proposer }: Authors): string | undefined {
+const emergencyMark = " in-emergency";
+
+export function wasEmergency(by: string): boolean {
+  return by.replace(/^[^ ]+/, "").startsWith(emergencyMark);
+}
+
+function authorOf(
+  command: Command,
+  { principal, proposer, isEmergency }: Authors,
+): string | undefined {
   const changesSecrets = "arn" in command || onManySecrets.has(command.kind);
   if (!changesSecrets) return undefined;
   if (principal === undefined) return "";
-  const start =
-    proposer === undefined
-      ? principal.arn
-      : `${principal.arn} proposed-by=${proposer.replace(/[ %]/g, encodeURIComponent)}`;
+  const by = proposer && ` proposed-by=${proposer.replace(/[ %]/g, encodeURIComponent)}`;
+  const start = principal.arn + (isEmergency ? emergencyMark : (by ?? ""));
   const isDirect = (principal.session ?? principal.person) === undefined;
   return isDirect ? start : `${start} ${personOf(principal)}`;
 }
@@ -87,13 +96,13 @@ function authorOf(command: Command, { principal, proposer }: Authors): string | 
 /**
  * An author is an ARN (no spaces), then a space and the person if that is not the caller. In an
  * approved change, `proposed-by=PERSON` precedes the person, who begins with an issuer or a kind of
- * principal and so cannot imitate it.
+ * principal and so cannot imitate it. A change that passed a review has `in-emergency` there.
  */
 export function parseAuthor(
   by: string,
 ): Readonly<Record<"principal" | "person" | "proposer", string | undefined>> {
   const [, principal, proposer, person] =
-    /^([^ ]+)(?: proposed-by=([^ ]+))?(?: (.*))?$/s.exec(by) ?? [];
+    /^([^ ]+)(?: proposed-by=([^ ]+)| in-emergency)?(?: (.*))?$/s.exec(by) ?? [];
   return { principal, person, proposer: proposer?.replace(/%2[05]/g, decodeURIComponent) };
 }
 

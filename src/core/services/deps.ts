@@ -109,7 +109,7 @@ export interface WriteOptions {
   /** Only ChangeSecrets has these two fields. */
   readonly protectProduction?: boolean | undefined;
   readonly allowedVariables?: readonly string[] | undefined;
-  /** Only PutSecretValue has it, and rejects one that is not the running rotation's. */
+  /** PutSecretValue has this field, and has checked that it is the running rotation's token. */
   readonly rotationToken?: string | undefined;
 }
 
@@ -119,8 +119,8 @@ export function writeOptionsIn(request: object): WriteOptions | undefined {
   const overrideProtection = fields.overrideProtection === true;
   const { plainEnvironments, protectProduction, allowedVariables, rotationToken } = fields;
   const reason = fields.overrideReason?.trim();
-  const isPlain = !rejectBreaks && !overrideProtection && !protectProduction && !rotationToken;
-  if (isPlain && !allowedVariables?.length) return undefined;
+  const hasSwitch = rejectBreaks || overrideProtection || protectProduction;
+  if (!hasSwitch && !rotationToken && !allowedVariables?.length) return undefined;
   return {
     rejectBreaks,
     overrideProtection,

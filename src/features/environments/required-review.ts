@@ -7,7 +7,7 @@
 import { definitionName } from "../../contract/environment-definition.ts";
 import { refuseCall, type ErrorDetailsByCode } from "../../contract/errors/errors.ts";
 import { markIn } from "../../contract/sensitive.ts";
-import { federatedPersonOf } from "../../core/access/principal.ts";
+import { federatedPersonOf, personOf } from "../../core/access/principal.ts";
 import type { ProtectionOutcome } from "../../core/consensus/raft-group.ts";
 import type { Step } from "../../core/machine/change-secrets.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
@@ -134,7 +134,7 @@ function has(view: View, folder: string, name: string): boolean {
 function needsReview(call: OperationCall, { before, after, steps }: PlannedSecret): boolean {
   const staysDeleted = [before, after].every((each) => !each || each.deletion !== undefined);
   if (staysDeleted) return false;
-  // A setting is neither masked nor hidden at a sync's destination. Removing the mark is safe.
+  // A mark stops `run` from masking the value, and a sync from hiding it. Its removal is safe.
   const mark = markIn(after?.tags);
   const isMarked = mark !== undefined && mark !== markIn(before?.tags);
   return isMarked || steps.some((step) => isReviewed(call, step, before?.rotation));
@@ -160,15 +160,16 @@ function isReviewed(
 }
 
 /**
- * An external function never uses single sign-on. Only the function knows the RotationToken, but
- * AWS's functions do not send it. So a value without it passes unless its writer is a user with a
- * grant, as people are. Moving a label can make only the function's own value current.
+ * An external function never uses single sign-on, and only the function knows the RotationToken.
+ * AWS's functions do not send that token, so only a user with a grant must: people are such users.
+ * Moving a label needs no token, because it can make only the function's own value current.
  */
 function mayBeFunction(call: OperationCall, step: Step): boolean {
   const { principal } = call.caller;
   if (federatedPersonOf(principal) !== undefined) return false;
   if (step.kind !== "put_secret_value" || call.deps.writeOptions?.rotationToken) return true;
-  return principal.serviceTokenName !== undefined || !holdsGrant(call, step.name);
+  const isUser = personOf(principal).startsWith("user/") && !principal.serviceTokenName;
+  return !(isUser && holdsGrant(call, step.name));
 }
 
 function isOfRotation({ kind }: Step): boolean {

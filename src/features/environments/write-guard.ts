@@ -325,7 +325,8 @@ async function commit(
     };
   }
   const command = withProtectionEvents({ deps, caller }, write, protection);
-  const outcome = await deps.group.propose(command, caller).catch((error: unknown) => {
+  const author = protection?.overrideReason ? { ...caller, isEmergency: true } : caller;
+  const outcome = await deps.group.propose(command, author).catch((error: unknown) => {
     onUnknownOutcome?.();
     throw error;
   });

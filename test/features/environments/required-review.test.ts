@@ -101,7 +101,9 @@ describe("an environment that requires a review", () => {
     await assert.rejects(t.node.call("PutSecretValue", pending, t.dana), needsReview);
     const guessed = { ...pending, rotationToken: randomUUID() };
     await assert.rejects(t.node.call("PutSecretValue", guessed, t.dana), /RotationToken/);
-    await t.node.call("PutSecretValue", pending, administrator);
+    await t.node.call("CreatePrincipal", { principal: "role/rotator" });
+    await t.grant("role/rotator", "write", name);
+    await t.node.call("PutSecretValue", pending, await t.region.tokenOf("role/rotator"));
   });
 
   it("rejects the end of a nested environment, whose secrets it would get", async () => {
@@ -137,6 +139,18 @@ describe("an environment that requires a review", () => {
     await assert.rejects(write(own, max, { overrideReason: "An outage" }), needsReview);
     await write(own, max, emergency);
     await write(shared, administrator, emergency);
+  });
+
+  it("marks an emergency in its history, and no approved change", async () => {
+    await approve([put("shop/prod/HOST", "approved")]);
+    t.node.clock.advance(10);
+    await write([put("shop/prod/HOST", "alone")], t.lee, emergency);
+
+    const { changes = [] } = await t.node.call("GetEnvironmentHistory", { name });
+
+    const [last, earlier] = changes;
+    assert.deepEqual([last?.isEmergency, last?.person], [true, undefined]);
+    assert.equal(earlier?.isEmergency, undefined);
   });
 
   it("lets nobody else override its protection, as by deleting a key", async () => {

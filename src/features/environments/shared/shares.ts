@@ -106,7 +106,7 @@ async function planShare(client: ApiClient, share: Share): Promise<PossibleShare
   const mayShare = await isAllowed(client, "holdfast:PutGrant", source);
   if (!mayShare) return rejectShare(share, referToManager(share));
   const [risk] = await findShareHazards(client, share);
-  if (risk !== undefined) return rejectShare(share, `${risk.message} ${risk.remedy}`);
+  if (risk !== undefined) return { ...share, message: `${risk.message} ${risk.remedy}` };
   const target = await grantTarget(client, source);
   const { warnings } = await client.putGrant({ ...requestFor({ folder, target }), dryRun: true });
   return { ...share, target, warnings };

@@ -85,7 +85,7 @@ function previewScript(folder: string, subject = ""): readonly string[] | undefi
   const [preview, include] = [`${folder}0/`, `${application}staging/`];
   return [
     `# First, an owner runs: ${commandLine("access grant", shareHolder(folder), "read", include)}`,
-    `${commandLine("env show", preview)} || ${commandLine("env create", preview, { include, yes: true })}`,
+    `${commandLine("env show", preview)} 2> /dev/null || ${commandLine("env create", preview, { include, yes: true })}`,
     formatRun(preview, "./deploy.sh"),
   ].map((line) => line.replaceAll(preview, () => `${folder}\${{ github.event.number }}/`));
 }

@@ -1,5 +1,6 @@
 // GetEnvironmentHistory walks back through the times at which a source of the environment changed.
 // Each state shows which secrets the environment had then, and so which change comes next.
+import { wasEmergency } from "../../../core/machine/history.ts";
 import { epochMs } from "../../../base/ids.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import type { Handler } from "../../../core/services/operation-call.ts";
@@ -125,7 +126,8 @@ function describeStep(step: Step, at: number, { variable, who, changeId }: Reque
       });
     if (items.length === 0) return [];
     const shown = markRenames(step, dropImplied(items));
-    return { changeId: id, date: epochMs(at), ...author, items: shown };
+    const emergency = isKnown && wasEmergency(by) && { isEmergency: true };
+    return { changeId: id, date: epochMs(at), ...author, ...emergency, items: shown };
   });
 }
 

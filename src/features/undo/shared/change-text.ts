@@ -79,7 +79,7 @@ function formatValues({ before, after }: ChangedItem, arrow: string): string {
 export function describeItems(change: EnvironmentChange, { home, arrow }: Wording): string[] {
   const year = new Date(change.date ?? 0).getUTCFullYear();
   const formerNames = new Set(change.items.flatMap(({ renamedFrom }) => renamedFrom ?? []));
-  return change.items.flatMap((item) => {
+  const texts = change.items.flatMap((item) => {
     const { variable: name = baseName(item), folder, renamedFrom } = item;
     const action = renamedFrom === undefined ? String(item.action) : "renamed";
     if (action === "removed" && formerNames.has(name)) return [];
@@ -87,6 +87,7 @@ export function describeItems(change: EnvironmentChange, { home, arrow }: Wordin
     const text = sentences[action]?.(facts) ?? `the ${action} of ${name} changed`;
     return folder === home ? text : `${text} in ${folder}`;
   });
+  return change.isEmergency ? [...texts, "in an emergency, without a review"] : texts;
 }
 
 /** A node is the author of the steps of a rotation. */
