@@ -29,6 +29,7 @@ interface ErrorFields {
   readonly decisionId?: string | undefined;
   readonly denial?: Denial | undefined;
   readonly environment?: string | undefined;
+  readonly keyId?: string | undefined;
 }
 
 export class ApiError extends Error {
@@ -43,8 +44,11 @@ export class ApiError extends Error {
   readonly denial: Denial | undefined;
   /** For `environment_protected`: the stopped environment, if it is one that the user may see. */
   readonly environment: string | undefined;
+  /** The key that cannot encrypt or decrypt. */
+  readonly keyId: string | undefined;
 
-  constructor({ code, message, status, requestId, decisionId, denial, environment }: ErrorFields) {
+  constructor(fields: ErrorFields) {
+    const { code, message, status, requestId, decisionId, denial, environment } = fields;
     super(message);
     this.code = code;
     this.status = status;
@@ -52,6 +56,7 @@ export class ApiError extends Error {
     this.decisionId = decisionId;
     this.denial = denial;
     this.environment = environment;
+    this.keyId = fields.keyId;
   }
 }
 
@@ -61,7 +66,7 @@ export class ApiError extends Error {
  */
 export const sessionEvents = new EventTarget();
 
-/** Rejects with an `ApiError`, or with the signal's reason. Never retries. */
+/** Rejects with an `ApiError`, or with the signal's reason. */
 export function call<Op extends UnguardedOperation>(
   operation: Op,
   request: RequestOf<Op>,
@@ -84,11 +89,26 @@ export async function callWithoutGuard<Op extends Operation>(
   options: CallOptions = {},
 ): Promise<ResponseOf<Op>> {
   const fields: Record<string, unknown> = { ...request };
-  if (messageShapes[`${operation}Request`]?.["clientRequestToken"] !== undefined) {
-    fields["clientRequestToken"] ??= crypto.randomUUID();
-  }
-  const json = await postJson(`call/${operation}`, fields, options).catch(noticeSessionEnd);
+  const hasToken = messageShapes[`${operation}Request`]?.["clientRequestToken"] !== undefined;
+  if (hasToken) fields["clientRequestToken"] ??= crypto.randomUUID();
+  const attempt = () => postJson(`call/${operation}`, fields, options).catch(noticeSessionEnd);
+  const json = await (hasToken && !fields["dryRun"] ? repeatIfLost(attempt) : attempt());
   return withBytes(json, { message: `${operation}Response` }) as ResponseOf<Op>;
+}
+
+/** The server applies a write with a token once, and responds to a repetition as it did then. */
+async function repeatIfLost(attempt: () => Promise<unknown>, left = 2): Promise<unknown> {
+  try {
+    return await attempt();
+  } catch (error) {
+    const isLost =
+      error instanceof ApiError && /^(?:unreachable|outcome_unknown)$/.test(error.code);
+    if (!isLost) throw error;
+    const { message, status, requestId } = error;
+    if (left === 0) throw new ApiError({ code: "outcome_unknown", message, status, requestId });
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    return repeatIfLost(attempt, left - 1);
+  }
 }
 
 /**

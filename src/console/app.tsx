@@ -14,6 +14,12 @@ import { queryClient } from "./ui/calls.ts";
 import { basename, href } from "./ui/links.ts";
 import { Page } from "./ui/page.tsx";
 import { Empty, ErrorAlert } from "./ui/states.tsx";
+import { findLinkFailure } from "./sign-in/session-gate.tsx";
+import { notifyError } from "./ui/notifications.tsx";
+
+void findLinkFailure().then((failure) => {
+  if (failure !== undefined) notifyError(failure);
+});
 
 function NotFound(): ReactNode {
   return (

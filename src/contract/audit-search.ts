@@ -115,7 +115,7 @@ function placesOf(event: SearchedEvent): readonly string[] {
   const folders = folderFields.flatMap((field) => event.requestParameters?.[field]);
   return [
     ...secretsOf(event).map(secretNameIn),
-    ...folders.filter((each) => typeof each === "string"),
+    ...[...folders, event.responseElements?.["prefix"]].filter((each) => typeof each === "string"),
   ];
 }
 
@@ -200,6 +200,25 @@ export function isDryRun({ requestParameters }: Pick<SearchedEvent, "requestPara
   return requestParameters?.["dryRun"] === true;
 }
 
+/** Says whose access a grant or an access request concerns, as in `read on shop/ for user/ann`. */
+export function describeAccess(event: SearchedEvent): string | undefined {
+  if (!/^(?:(?:Put|Delete)Grant|RequestAccess|\w+AccessRequest)$/.test(event.eventName)) return;
+  const fields = { ...event.requestParameters, ...event.responseElements };
+  const {
+    prefix,
+    holder,
+    level = "access",
+    durationSeconds,
+  } = fields as Partial<Record<string, string>>;
+  if (prefix === undefined) return undefined;
+  const isTimed = event.eventName === "PutGrant" && durationSeconds !== undefined;
+  const end = isTimed
+    ? new Date(Date.parse(event.eventTime) + Number(durationSeconds) * 1_000).toJSON()
+    : fields["expiresDate"];
+  const until = typeof end === "string" ? ` until ${end}` : "";
+  return `${level} on ${prefix}${holder === undefined ? "" : ` for ${holder}`}${until}`;
+}
+
 function describeOverride({ additionalEventData }: SearchedEvent): string {
   const overridden = additionalEventData?.["overriddenEnvironments"];
   const passed = additionalEventData?.["overrideReason"] === undefined ? "protection" : "review";
@@ -209,9 +228,18 @@ function describeOverride({ additionalEventData }: SearchedEvent): string {
 /** One line for a terminal, in printable ASCII. */
 export function eventLine(event: SearchedEvent): string {
   const summary = summarizeEvent(event);
-  const { eventName, principal, secret = "-", errorCode = "", decisionId = "" } = summary;
+  const { eventName, principal, errorCode = "", decisionId = "" } = summary;
+  const access = describeAccess(event) ?? "";
+  const secret = summary.secret ?? "-";
   const by = summary.person === undefined ? "" : `by ${summary.person}`;
-  const why = [isDryRun(event) ? "dry run" : "", errorCode, decisionId, describeOverride(event), by]
+  const why = [
+    isDryRun(event) ? "dry run" : "",
+    errorCode,
+    decisionId,
+    describeOverride(event),
+    access,
+    by,
+  ]
     .filter((text) => text !== "")
     .join(" ");
   return [event.eventTime, eventName, principal, secret, summary.sourceAddress, why]

@@ -62,6 +62,12 @@ export const hazardTable = {
     ({ name, environment }) => `In ${environment}, ${name} would become empty.`,
     "Check where the new value comes from, or leave that variable out.",
   ),
+  name_looks_secret: row(
+    { start: "c2Vj" },
+    ({ start }) =>
+      `The name that begins with ${start} looks like a credential, and every list would show it.`,
+    "Give that value a name, as in API_TOKEN=VALUE.",
+  ),
   setting_mistyped: row(
     { name: "PORT", environment: "shop/dev/", kind: "number" },
     ({ name, environment, kind }) => `In ${environment}, ${name} would no longer be a ${kind}.`,

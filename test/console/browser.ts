@@ -23,6 +23,8 @@ import type { NodeSettings } from "../../cluster/local/ample-limits.ts";
 import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import type { FleetShape } from "../../cluster/local/shape.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
+import type { DevNode } from "../cli/dev-node.ts";
+import { runHoldfast } from "../cli/run-holdfast.ts";
 import { requireProgram } from "../support/private-server.ts";
 import { hangMs } from "../support/waiting.ts";
 import { ownFleet, sharedFleet } from "../support/fleets.ts";
@@ -43,6 +45,10 @@ export interface OpenOptions {
   readonly nodeId?: string;
   /** Other origins that the page may visit, such as an identity provider's. */
   readonly origins?: readonly string[];
+  /** A node outside the harness's cluster. The default token is then its administrator's. */
+  readonly node?: Pick<DevNode, "environment">;
+  /** Default: UTC. */
+  readonly timeZone?: string;
 }
 
 /** One request and its response, as far as it has arrived. */
@@ -132,8 +138,31 @@ export class Harness {
     return (await this.client.createToken({ principal })).token ?? "";
   }
 
+  /** Creates a user with grants such as `read shop/`, and returns its token. */
+  async createGrantee(name: string, ...grants: string[]): Promise<string> {
+    const token = await this.createUser(name);
+    for (const [level, prefix] of grants.map((each) => each.split(" "))) {
+      await this.client.putGrant({
+        holder: `user/${name}`,
+        level: String(level),
+        prefix: String(prefix),
+      });
+    }
+    return token;
+  }
+
+  /** Runs a command as the administrator, and returns what it has printed. */
+  async holdfast(line: string, exitCode = 0): Promise<string> {
+    const environment = this.fleet.environment(this.region);
+    const run = await runHoldfast(line.split(" "), { environment });
+    assert.equal(run.exitCode, exitCode, run.stdout + run.stderr);
+    return run.stdout + run.stderr;
+  }
+
   /** The URL of a path below /console. */
-  async url(path = "/", { region = this.region, nodeId }: OpenOptions = {}): Promise<string> {
+  async url(path = "/", options: OpenOptions = {}): Promise<string> {
+    const { region = this.region, nodeId, node: other } = options;
+    if (other) return `${other.environment["AWS_ENDPOINT_URL_SECRETS_MANAGER"]}/console${path}`;
     const nodes = await this.fleet.nodes();
     const node = nodes.find((each) => (nodeId ? each.id === nodeId : each.region === region));
     assert.ok(node !== undefined, "the cluster has the node");
@@ -146,15 +175,17 @@ export class Harness {
       ignoreHTTPSErrors: true,
       viewport: { width: 1280, height: 800 },
       locale: "en-US",
-      timezoneId: "UTC",
+      timezoneId: options.timeZone ?? "UTC",
       reducedMotion: "reduce",
       permissions: ["clipboard-read", "clipboard-write"],
     });
     this.#contexts.push(context);
     context.setDefaultTimeout(hangMs);
     const nodes = await this.fleet.nodes();
-    this.#observe(context, [...nodes.map(({ https }) => https), ...(options.origins ?? [])]);
-    const { token = this.token(options.region) } = options;
+    const others = [new URL(await this.url("/", options)).origin, ...(options.origins ?? [])];
+    this.#observe(context, [...nodes.map(({ https }) => https), ...others]);
+    const { token = options.node?.environment["HOLDFAST_TOKEN"] ?? this.token(options.region) } =
+      options;
     if (token !== null) {
       const signedIn = await context.request.post(await this.url("/api/sign-in", options), {
         headers: { authorization: `Bearer ${token}`, "x-holdfast-console": "user" },

@@ -13,6 +13,12 @@ export async function typeInto(page: Page, cell: string, value: string): Promise
   await page.getByLabel(`Value of ${cell}`, { exact: true }).fill(value);
 }
 
+/** Types a line such as `NAME=value` into the box that adds a variable. */
+export async function addLine(page: Page, line: string): Promise<void> {
+  await page.getByLabel("New variable").fill(line);
+  await page.keyboard.press("Enter");
+}
+
 export function review(page: Page): Promise<void> {
   return page.getByRole("button", { name: /^(Review|Propose) (\d+ )?changes?$/ }).click();
 }

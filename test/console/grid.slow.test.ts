@@ -45,9 +45,8 @@ describeConsole("the grid", (harness) => {
     await button(page, "Hide values").click();
     await button(page, "Read and compare values").click();
 
-    const looks = { KEY: "Differs", PEM: "3 lines", STORE: "binary, 2 bytes", URL: "reference" };
-    for (const [name, text] of Object.entries(looks)) await shown(rowOf(page, name), text);
-    await rowOf(page, "DB_PASSWORD").waitFor();
+    await shown(rowOf(page, "KEY"), "Differs");
+    await shown(rowOf(page, "db"), "Missing");
     assert.doesNotMatch(await page.content(), /canary/);
     await checkAccessibility(page);
     for (const width of [390, 1280]) {
@@ -57,6 +56,9 @@ describeConsole("the grid", (harness) => {
     await page.clock.install();
     await button(page, "Reveal values").click();
     await shown(page, "canary-prod");
+    const looks = { PEM: "3 lines", STORE: "binary, 2 bytes", URL: "reference" };
+    for (const [name, text] of Object.entries(looks)) await shown(rowOf(page, name), text);
+    await rowOf(page, "DB_PASSWORD").waitFor();
     await page.clock.fastForward(31_000);
     await page.getByText("canary-prod").waitFor({ state: "detached" });
     await page.clock.fastForward(300_000);

@@ -163,6 +163,27 @@ describeConsole(
       await sql("rotated", await password());
     });
 
+    for (const where of ["console", "terminal"]) {
+      it(`retries in the ${where} once a password that the database has changed is stored`, async () => {
+        const changed = `changed-in-the-${where}`;
+        await sql("postgres", "root", `ALTER ROLE rotated PASSWORD '${changed}'`);
+        const page = await harness.open(`/rotation/secret/${secretId}`);
+        await submitDialog(page, ["Rotate now"]);
+        await shown(page, "Put its current password into the secret");
+        const { secretString = "" } = await harness.client.getSecretValue({ secretId });
+        const stored = JSON.stringify({ ...JSON.parse(secretString), password: changed });
+        await harness.client.putSecretValue({ secretId, secretString: stored });
+        await shown(newestRun(page), "Abandoned");
+
+        if (where === "console") await submitDialog(page, ["Retry now"]);
+        else await harness.holdfast(`rotation retry ${secretId}`);
+
+        await shown(newestRun(page), "Succeeded");
+        assert.notEqual(await password(), changed);
+        await sql("rotated", await password());
+      });
+    }
+
     it("asks before it retries despite an objection", async () => {
       await sql("postgres", "root", "ALTER ROLE rotated NOLOGIN");
       const before = await password();

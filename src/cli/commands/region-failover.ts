@@ -112,11 +112,7 @@ export const failoverCommands = [
       throw unreachable ?? new UsageError(`Cannot fail over to ${to}: ${cause}. ${advice}`);
     }),
 
-  command(
-    "region failback",
-    "return each secret to the region where it began, without data loss",
-    "",
-  )
+  command("region failback", "undo the last failover or switchover, without data loss", "")
     .addOptions(moveOptions)
     .option("--take-new", "also move the new secrets that did not join the takeover")
     .option("--keep-new", "leave the secrets that were created during the takeover here")

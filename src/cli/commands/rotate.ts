@@ -5,11 +5,12 @@ import type { Hazard } from "../../contract/hazards.ts";
 import {
   describeUnchecked,
   findRotationHazards,
+  isOvertaken,
   lacksCheck,
   type Start,
 } from "../../features/rotation/shared/rotation-hazards.ts";
 import { Writer } from "../changes/writer.ts";
-import { isCallError } from "../core/errors.ts";
+import { isCallError, unlessDenied } from "../core/errors.ts";
 import { passHazards } from "../core/hazards.ts";
 import { reply, type Output } from "../core/output.ts";
 
@@ -39,6 +40,8 @@ export async function retry(
   secretId: string,
   self: Command,
 ): Promise<Output> {
+  const described = await unlessDenied(client.describeRotation({ secretId }));
+  if (isOvertaken(described?.rotation)) return rotate(client, { secretId }, self);
   await passHazards(await findHazards(client, { secretId }, "retry"), self);
   return reply("RetryRotationResponse", await client.retryRotation({ secretId }));
 }

@@ -1,4 +1,5 @@
 // Finds the person, user, role or group that an address or a name without its kind stands for.
+import { findByBareName } from "../../features/grants/shared/bare-names.ts";
 import { Argument, type Command } from "commander";
 import { closestWord } from "../../base/closest-word.ts";
 import type { HoldfastClient } from "../../client/client.ts";
@@ -80,9 +81,7 @@ function fullName(bare: string, placeholder: string, known: KnownHolders, self: 
   const candidates = namesOfKind(placeholder, known);
   const tail = (name: string): string => name.slice(name.indexOf("/") + 1);
   const isAddress = bare.includes("@");
-  const [first, ...others] = candidates.filter(
-    (name) => tail(name) === bare || (isAddress && tail(name).toLowerCase() === bare.toLowerCase()),
-  );
+  const [first, ...others] = findByBareName(bare, candidates);
   if (others.length > 0) {
     const hint = `Write ${[first, ...others].join(" or ")}.`;
     throw new CommandFailure("validation_failed", `${bare} is ambiguous`, hint);

@@ -1,5 +1,7 @@
 // What `set`, `unset`, `edit`, `import` and `promote` share: plan the changes, show them, and apply
 // them as one batch.
+import { findNameHazards } from "../../features/environments/shared/pasted-names.ts";
+import { passHazards } from "../core/hazards.ts";
 import type { Command } from "commander";
 import { secretNameIn } from "../../base/arn.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
@@ -177,6 +179,8 @@ export async function save(
   self: Command,
 ): Promise<Output> {
   requirePossible(session, plan.steps);
+  // A dry run is audited with its names, so this comes first.
+  await passHazards(findNameHazards(plan.steps), self);
   try {
     return await submit(session, plan, options, self);
   } catch (error) {

@@ -14,7 +14,7 @@ import { useCan } from "../ui/can.ts";
 import { Copyable } from "../ui/change-button.tsx";
 import { pairsIn, useForm, type InputProps } from "../ui/form.tsx";
 import { unlessEmpty } from "../../base/unless-empty.ts";
-import { HolderInput, useWhoNamed } from "../ui/holders.tsx";
+import { HolderInput, whoNamed } from "../ui/holders.tsx";
 import { NameInput, SecretInput } from "../ui/name-inputs.tsx";
 import { notifyError } from "../ui/notifications.tsx";
 import { Page } from "../ui/page.tsx";
@@ -77,7 +77,6 @@ export function Simulator(): ReactNode {
     },
   });
   const [request, setRequest] = useState<TestAccessRequest>();
-  const whoNamed = useWhoNamed();
   const simulate = async (): Promise<void> => {
     const { action, resource, context } = form.values;
     const principal = await whoNamed(form.values.principal);

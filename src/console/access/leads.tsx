@@ -33,9 +33,12 @@ export function Leads(): ReactNode {
       fields={fields}
       request={async ({ holder: typed, application, shared }) => {
         const holder = await holderNamed(typed);
+        const ownership = toOwnership(holder, application);
+        if (shared.trim() === "") return ownership;
         // The shared folder goes first, so that the application is not reported to lack it.
-        if (shared.trim() !== "") await call("PutGrant", toOwnership(holder, shared));
-        return toOwnership(holder, application);
+        await call("PutGrant", { ...ownership, dryRun: true });
+        await call("PutGrant", toOwnership(holder, shared));
+        return ownership;
       }}
       success={({ grant }) => `${shownName(grant?.holder)} now owns ${grant?.prefix}.`}
       onSuccess={({ warnings, missingShares }) => {

@@ -7,6 +7,7 @@ import { useWholeList } from "../ui/whole-list.ts";
 import { Choice } from "../ui/fields.tsx";
 import { useParameter } from "../ui/search.ts";
 import { Loaded } from "../ui/states.tsx";
+import { DeletedEnvironments } from "./deleted-environments.tsx";
 import { EnvironmentHistory } from "./environment-history.tsx";
 import { SecretActivity } from "./secret-activity.tsx";
 
@@ -24,7 +25,12 @@ function OfFolder({ folder }: { readonly folder: string }): ReactNode {
         const homes = environments.map(({ prefix }) => String(prefix));
         if (homes.includes(folder)) return <EnvironmentHistory home={folder} />;
         if (homes.length === 0) return <SecretActivity folder={folder} />;
-        return <OfApplication folder={folder} homes={homes} />;
+        return (
+          <div className="stack">
+            <DeletedEnvironments folder={folder} />
+            <OfApplication folder={folder} homes={homes} />
+          </div>
+        );
       }}
     </Loaded>
   );

@@ -47,10 +47,10 @@ export function UndoDialog({
   const task = useTask();
   const title = toTitle(scope, folder);
   const preview = async (): Promise<void> => {
-    const at = timeIn(typed, Date.now()) ?? 0;
-    if (at > Date.now()) throw new Error("Enter a time in the past.");
+    const at = scope.kind === "deletion" ? scope.at - 1 : (timeIn(typed, Date.now()) ?? 0);
+    if (needsTime && at > Date.now()) throw new Error("Enter a time in the past.");
     const to = scope.kind === "change" ? toJustBefore(scope.change) : { at, deleteNew };
-    const other = scope.kind === "change" ? "just before this change" : "this version";
+    const other = scope.kind === "version" ? "this version" : "just before this change";
     setPlan({ ...(await planScope(scope, folder, to)), when: needsTime ? formatTime(at) : other });
   };
   if (plan !== undefined) {

@@ -13,6 +13,7 @@ import { listingOf } from "./batches.ts";
 
 export type Scope =
   | { readonly kind: "folder" | "environment" }
+  | { readonly kind: "deletion"; readonly at: number }
   | { readonly kind: "version"; readonly secret: ListedSecret; readonly versionId: string }
   | {
       readonly kind: "change";

@@ -10,7 +10,12 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { useMemo, useState, type ReactNode } from "react";
 import { useLocation } from "react-router";
-import { isDryRun, warnOfAlias } from "../../contract/audit-search.ts";
+import {
+  describeAccess,
+  isDryRun,
+  warnOfAlias,
+  type SearchedEvent,
+} from "../../contract/audit-search.ts";
 import { csvText } from "../../contract/csv.ts";
 import type { AuditRecord } from "../../generated/public-contract.ts";
 import type { RequestOf, ResponseOf } from "../api.ts";
@@ -25,7 +30,7 @@ import { Page, PermittedPage } from "../ui/page.tsx";
 import { PagedTable } from "../ui/paged-table.tsx";
 import { useDebounced } from "../ui/search.ts";
 import { Empty, WhyLink } from "../ui/states.tsx";
-import { formatTime, plural } from "../ui/time.tsx";
+import { formatTime, plural, withLocalTimes } from "../ui/time.tsx";
 import "./audit.css";
 import { Filters, outcomeLabels, requestOf } from "./filters.tsx";
 import { useRoutineFilter, type AuditRow } from "./routine.tsx";
@@ -157,7 +162,7 @@ function columnsOf(show: (record: AuditRecord) => void): TableProps.ColumnDefini
       ),
     },
     { header: "Principal", minWidth: 180, cell: principalCell },
-    { header: "Secret", minWidth: 180, cell: secretCell },
+    { header: "Secret or access", minWidth: 180, cell: secretCell },
     { header: "Outcome", cell: outcomeCell },
     {
       header: "Source",
@@ -185,6 +190,8 @@ function principalCell(record: AuditRecord): ReactNode {
 }
 
 function secretCell({ secret, outcome, sourceCount, json = "{}" }: AuditRow): ReactNode {
+  const access = describeAccess(JSON.parse(json) as SearchedEvent);
+  if (access !== undefined) return <span className="wrap">{withLocalTimes(access)}</span>;
   if (secret === undefined) return "–";
   const name = secretNameIn(secret);
   // A failed request may name anything, and so may an operation of another service.
@@ -261,11 +268,15 @@ async function auditCsv(request: RequestOf<"SearchAudit">): Promise<string> {
     );
   }
   if (gaps.length > 0) notifyError(`The file is incomplete. ${gaps.join(". ")}.`);
-  return csvText([
-    ["Time", ...Object.keys(csvColumns)],
-    ...records.map((record) => [
-      new Date(record.eventTime ?? 0).toISOString(),
-      ...Object.values(csvColumns).map((field) => record[field]),
-    ]),
-  ]);
+  return csvText([["Time", ...Object.keys(csvColumns), "Access"], ...records.map(toCsvRow)]);
+}
+
+function toCsvRow(record: AuditRecord): readonly (string | undefined)[] {
+  // A caller may name a secret by its ARN or by its name, but a filter needs one form.
+  const fields = { ...record, secret: record.secret && secretNameIn(record.secret) };
+  return [
+    new Date(record.eventTime ?? 0).toISOString(),
+    ...Object.values(csvColumns).map((field) => fields[field]),
+    describeAccess(JSON.parse(record.json ?? "{}") as SearchedEvent),
+  ];
 }

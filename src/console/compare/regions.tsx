@@ -8,7 +8,7 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useQueries, type UseQueryResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import type { ResponseOf } from "../api.ts";
-import { replicaStatus } from "../secrets/replica-status.tsx";
+import { listReplicas, replicaStatus } from "../secrets/replica-status.tsx";
 import { read, useCall, usePaged } from "../ui/calls.ts";
 import { useCan, useChecks } from "../ui/can.ts";
 import { TextInput } from "../ui/fields.tsx";
@@ -23,10 +23,10 @@ type Described = UseQueryResult<ResponseOf<"DescribeSecret">>;
 function statusIn(region: string, here: string, query: Described | undefined): ReactNode {
   const secret = query?.data;
   if (secret === undefined) return query?.isFetching ? "…" : "Unknown";
-  const { primaryRegion = here, replicationStatus } = secret;
+  const { primaryRegion = here } = secret;
   if (region === primaryRegion) return <Box variant="strong">Primary</Box>;
   if (primaryRegion !== here) return region === here ? "Replica" : "Unknown";
-  const replica = replicationStatus.find((each) => each.region === region);
+  const replica = listReplicas(secret).find((each) => each.region === region);
   return replica ? (
     replicaStatus(replica)
   ) : (
@@ -53,7 +53,7 @@ export function Regions(): ReactNode {
       refetchInterval: 30_000,
     })),
   });
-  const links = [linked.data?.regions, ...described.map((each) => each.data?.replicationStatus)];
+  const links = [linked.data?.regions, ...described.map((each) => listReplicas(each.data))];
   const others = links.flatMap((list = []) => list.map(({ region = "" }) => region));
   const primaries = described.flatMap((each) => each.data?.primaryRegion ?? []);
   const regions = [...new Set([here, ...[...others, ...primaries].sort()])];

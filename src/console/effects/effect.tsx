@@ -1,4 +1,6 @@
 // What programs would get after a change, with the offer of shares and the question before harm.
+import { codeOf } from "../ui/calls.ts";
+import { ErrorAlert } from "../ui/states.tsx";
 import { Fragment, useEffect, useEffectEvent, useState, type ReactNode } from "react";
 import type { Change } from "../../features/environments/shared/read-definitions.ts";
 import {
@@ -90,10 +92,16 @@ export function useBatchEffect(options: Options): ShownEffect {
     known: effect,
     view: viewOf(outcome, rows, offer),
     question: folder && isHarmful ? <HazardAlert hazards={hazards} /> : asked.question,
-    isCleared: outcome !== undefined && !offer.isLoading && asked.isCleared,
+    isCleared:
+      outcome !== undefined && !isFinal(outcome.error) && !offer.isLoading && asked.isCleared,
     isHarmful,
     consent: { ...asked.consent, withShares: offer.share },
   };
+}
+
+/** Only an administrator can free a retired name, so the write would fail as its dry run has. */
+function isFinal(error: Error | undefined): boolean {
+  return codeOf(error) === "secret_retired";
 }
 
 function viewOf(
@@ -102,6 +110,7 @@ function viewOf(
   { inputs }: Offer,
 ): ReactNode {
   if (outcome === undefined) return <Secondary>Checking what programs will get</Secondary>;
+  if (isFinal(outcome.error)) return <ErrorAlert error={outcome.error} />;
   if (outcome.error) {
     return <Secondary>The dry run failed. {outcome.error.message}</Secondary>;
   }

@@ -1,4 +1,5 @@
 // Applications: the environments of one, and how to create one.
+import { RequestButton } from "../grants/lazy-request-button.tsx";
 import Button from "@cloudscape-design/components/button";
 import Icon from "@cloudscape-design/components/icon";
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
@@ -14,10 +15,6 @@ import { insideOf, lastPart, maxColumns, type Inside } from "../folders/inside.t
 import { environmentsIn } from "../folders/environments.ts";
 import { useSyncs } from "../syncs/list.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
-
-const RequestButton = lazy(async () => ({
-  default: (await import("../grants/request-button.tsx")).RequestButton,
-}));
 
 const ApplicationDialog = lazy(async () => ({
   default: (await import("./definition-dialogs.tsx")).ApplicationDialog,
@@ -52,9 +49,7 @@ export function Environments({ folder }: { readonly folder: string }): ReactNode
         locked.includes(each) ? (
           <span key={each}>
             <Icon name="lock-private" ariaLabel="Locked" /> {lastPart(each)}{" "}
-            <Suspense>
-              <RequestButton prefix={each} />
-            </Suspense>
+            <RequestButton prefix={each} />
           </span>
         ) : (
           <span key={each}>

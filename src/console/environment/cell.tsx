@@ -36,11 +36,10 @@ export const GridCell = memo((props: Props): ReactNode => {
     setOpen(true);
   };
   const isEditor = state === "value" || mayEdit === true;
-  const reveal = async (): Promise<void> => {
-    if (state === "closed") return sheet.read((secret) => secret.name === secretName);
-    await sheet.resolve(prefix, name);
-    sheet.reveal([...(sheet.store.get().revealed ?? []), prefix + name]);
-  };
+  const reveal = (): Promise<void> =>
+    state === "closed"
+      ? sheet.read((secret) => secret.name === secretName)
+      : sheet.revealOne(prefix, name);
   const verb = state === "closed" ? "Read" : "Reveal";
   return (
     <td className={staged ?? (state === "missing" ? "missing" : props.source && "inherited")}>
@@ -272,7 +271,7 @@ function Tools({ prefix, name, state, staged, secretName, sheet, ...cell }: Prop
         tool("Copy", "copy", () => void copy().catch(notifyError))}
       {staged !== undefined &&
         tool("Revert", "undo", () => {
-          sheet.stage(prefix, [[name, undefined]]);
+          sheet.leaveOut(prefix, name);
         })}
       {staged === undefined &&
         cell.mayRemove &&

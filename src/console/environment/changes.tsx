@@ -46,7 +46,8 @@ function useFiles(onFile: (source: Blob) => void, onReview: () => void): void {
 
 function pasted(event: Event): Blob | undefined {
   const text = event instanceof ClipboardEvent ? event.clipboardData?.getData("text") : "";
-  const fields = "textarea, input:read-write:not([name=new-variable])";
+  // The empty add box takes whole lines. Once it has text, a paste continues that text.
+  const fields = "textarea, input:read-write:not([name=new-variable]:placeholder-shown)";
   const isField = document.activeElement?.matches(fields) === true;
   return text?.includes("=") === true && !isField ? new Blob([text]) : undefined;
 }

@@ -123,7 +123,7 @@ export async function layoutOf(
     definition
       ? []
       : [
-          ...secrets.map(({ name }) => name),
+          ...secrets.filter(({ isDeleted }) => !isDeleted).map(({ name }) => name),
           ...found.defined.filter((each) => each.startsWith(prefix)),
         ].map((name) => name.slice(prefix.length)),
   );

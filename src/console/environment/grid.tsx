@@ -59,6 +59,11 @@ export function Grid({ folder, prefixes, list }: GridProps): ReactNode {
     sheet.prefixes = wanted;
     void query.refetch();
   };
+  const addColumns = async (added: readonly string[]): Promise<void> => {
+    sheet.prefixes = [...sheet.prefixes, ...added];
+    const { data: layout } = await query.refetch();
+    if (layout && "columns" in layout) sheet.show(layout.columns);
+  };
   return (
     <Loaded query={query}>
       {(layout) => (
@@ -74,6 +79,7 @@ export function Grid({ folder, prefixes, list }: GridProps): ReactNode {
               sheet={sheet}
               folder={folder ?? ""}
               region={region}
+              addColumns={addColumns}
               managed={{ ...layout, folder, onColumns }}
             />
           )}
@@ -93,9 +99,10 @@ interface EditingProps {
   readonly folder: string;
   readonly region: string;
   readonly managed: Managed;
+  readonly addColumns: (prefixes: readonly string[]) => Promise<void>;
 }
 
-function Editing({ sheet, folder, region, managed }: EditingProps): ReactNode {
+function Editing({ sheet, folder, region, managed, addColumns }: EditingProps): ReactNode {
   const state = sheet.store.use();
   const { sides } = state;
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
@@ -110,7 +117,7 @@ function Editing({ sheet, folder, region, managed }: EditingProps): ReactNode {
   const [first] = targets;
   useUnsaved(sides.some(({ edits }) => edits.size > 0) ? "unsaved" : "none");
   useAutoHide(state.revealed, () => {
-    sheet.reveal(undefined);
+    sheet.hide();
   });
   if (sides.length === 0) return null;
   const onDone = (next: "review" | "stay"): void => {
@@ -127,7 +134,7 @@ function Editing({ sheet, folder, region, managed }: EditingProps): ReactNode {
       {(first !== undefined || sides.some(({ own, edits }) => own.size + edits.size > 0)) && (
         <Changes sheet={sheet} folder={folder} targets={targets} stage={stage} onStage={setStage}>
           {names.length > 0 ? (
-            <SelectionActions sheet={sheet} names={names} onDone={onDone} />
+            <SelectionActions {...{ sheet, names, onDone, addColumns }} />
           ) : (
             first !== undefined && (
               <>

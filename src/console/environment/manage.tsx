@@ -1,4 +1,5 @@
 // The grid's controls for environments: a menu and the previews in a column's head, and adding one.
+import { useMayCreate } from "../ui/folders.ts";
 import { requiresReview } from "../../contract/errors/required-review.ts";
 import Button from "@cloudscape-design/components/button";
 import ButtonDropdown from "@cloudscape-design/components/button-dropdown";
@@ -79,7 +80,7 @@ function toggle({ managed, sides }: Props, folder: string): void {
 export function ApplicationActions({ managed, sides }: Props): ReactNode {
   const { folder = "", main, onColumns } = managed;
   const [isOpen, setOpen] = useState(false);
-  const mayAdd = useCan("CreateSecret", `${folder}new/NEW_VARIABLE`) === true;
+  const mayAdd = useMayCreate(`${folder}new/NEW_VARIABLE`) === true;
   const mayTag = useCan("TagResource", definitionName(`${folder}new/`));
   if (applicationOf(managed) === undefined) {
     const name = lastPart(folder);

@@ -1,7 +1,7 @@
 // Reads the current values of many secrets. The caller alone keeps them.
 import { contentOf } from "../../features/environments/shared/evaluator.ts";
 import type { Content } from "../../features/environments/shared/variables.ts";
-import { call } from "../api.ts";
+import { call, type ResponseOf } from "../api.ts";
 import { client } from "../ui/client.ts";
 import { can } from "../ui/can.ts";
 import { readValue, type Value } from "../values/reveal.ts";
@@ -10,6 +10,8 @@ import { maxChecks, unreadableAmong } from "../../contract/permissions.ts";
 export type Outcome =
   | { readonly versionId: string | undefined; readonly value: Content }
   | { readonly problem: string };
+
+type BatchError = ResponseOf<"BatchGetSecretValue">["errors"][number];
 
 const maxInBatch = 20;
 
@@ -27,11 +29,19 @@ async function readBatch(names: readonly string[]): Promise<[string, Outcome][]>
   const { secretValues, errors } = await call("BatchGetSecretValue", request, { background: true });
   return [
     ...secretValues.map((each): [string, Outcome] => [each.name ?? "", outcomeOf(each)]),
-    ...errors.map(({ secretId = "", message = "" }): [string, Outcome] => [
-      secretId,
-      { problem: message },
-    ]),
+    ...(await Promise.all(errors.map(explain))),
   ];
+}
+
+/** A batch has AWS's general message, but a single read names the key that is disabled. */
+async function explain({
+  secretId = "",
+  errorCode,
+  message = "",
+}: BatchError): Promise<[string, Outcome]> {
+  if (errorCode !== "DecryptionFailure") return [secretId, { problem: message }];
+  const toProblem = (error: unknown): Outcome => ({ problem: (error as Error).message });
+  return [secretId, await readValue(secretId).then(outcomeOf, toProblem)];
 }
 
 /** A hundred at a time. It checks first, because a denied read could raise an alarm. */

@@ -27,7 +27,11 @@ import type { ResponseOf } from "../api.ts";
 import { usePropose } from "../effects/propose.tsx";
 import { client } from "../ui/client.ts";
 import { useSession } from "../ui/holders.tsx";
-import { useTask } from "../ui/change.ts";
+import { codeOf } from "../ui/calls.ts";
+import { useTask, type Task } from "../ui/change.ts";
+import type { Consent } from "../ui/consent.ts";
+import { useHazards } from "../effects/hazards.tsx";
+import { findNameHazards } from "../../features/environments/shared/pasted-names.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
 import { plural } from "../ui/time.tsx";
@@ -149,7 +153,52 @@ interface Props {
   readonly onDismiss: () => void;
 }
 
-export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
+export function Review(props: Props): ReactNode {
+  const { sheet, onDismiss } = props;
+  const save = useTask();
+  const repeat = sheet.repeatSave;
+  if (repeat === undefined) return <Staged {...props} save={save} />;
+  return (
+    <Dialog
+      title="The save is not confirmed"
+      action="Check and finish"
+      change={save}
+      onConfirm={() => void save.run(() => repeat().then(onDismiss))}
+      onDismiss={onDismiss}
+    >
+      Your last save got no response. The check saves those changes only if that has not happened.
+    </Dialog>
+  );
+}
+
+/** Sends the plans under one token, and leaves the sheet a way to repeat that. */
+function savePlans({ sheet, onSaved }: Props, plans: Plans["plans"], consent: Consent) {
+  const batch = { ...batchOf(plans), clientRequestToken: crypto.randomUUID() };
+  const send = async (): Promise<void> => {
+    try {
+      onSaved(
+        await callWithGuard("ChangeSecrets", batch, consent),
+        plans.flatMap(listedSteps).length,
+      );
+      sheet.repeatSave = undefined;
+    } catch (error) {
+      sheet.repeatSave = codeOf(error) === "outcome_unknown" ? send : undefined;
+      throw error;
+    }
+    // The user may have made further edits since the first attempt.
+    for (const { prefix, edits } of plans) {
+      const saved = [...edits].filter(([name, it]) => sheet.side(prefix)?.edits.get(name) === it);
+      sheet.stage(
+        prefix,
+        saved.map(([name]) => [name, undefined]),
+      );
+    }
+  };
+  return send();
+}
+
+function Staged({ save, ...props }: Props & { readonly save: Task }): ReactNode {
+  const { sheet, onDismiss } = props;
   const { sides, reads } = sheet.store.use();
   const { plans, later, isChecking } = usePlans(sides);
   const { warnings, isCleared } = useRisks(sheet, plans);
@@ -166,18 +215,17 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
   };
   const proposal = plans.every(isProposed) ? plans[0] : undefined;
   const propose = usePropose(next);
-  const save = useTask();
+  // A dry run is audited with its names, so it waits for this answer.
+  const names = useHazards(findNameHazards(steps));
   const fits = batch.changes.length <= batchLimits.changes;
-  const isPlanned = count === steps.length && fits && reads === 0 && !isChecking;
+  const isPlanned = [count === steps.length, fits, reads === 0, !isChecking, names.isCleared].every(
+    Boolean,
+  );
   const own = plans.map(({ prefix }) => prefix);
   const edited = plans.flatMap(({ edits }) => [...edits.values()]);
   const hazards = edited.flatMap((each) => each.hazards ?? []);
   const folder = proposal?.prefix;
   const effect = useBatchEffect({ ...(isPlanned && batch), folder, own, hazards });
-  const apply = async (): Promise<void> => {
-    onSaved(await callWithGuard("ChangeSecrets", batch, effect.consent), count);
-    next();
-  };
   const refusals = checkDeclarations(plans, effect.known);
   const isReady = [isCleared, isPlanned, refusals.isCleared, batch.changes.length > 0].every(
     Boolean,
@@ -192,11 +240,12 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
       effect={effect}
       onConfirm={() => {
         if (proposal) propose.submit({ ...batch, folder: proposal.prefix });
-        else void save.run(apply);
+        else void save.run(() => savePlans(props, plans, effect.consent).then(next));
       }}
       onDismiss={onDismiss}
     >
       {reads === 0 && !save.isPending && warnings}
+      {names.question}
       {!fits && tooMany}
       {refusals.alerts}
       {proposal && propose.field}

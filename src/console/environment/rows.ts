@@ -18,7 +18,7 @@ import type { Result } from "../../features/environments/shared/results.ts";
 import type { Proposal } from "../../generated/public-contract.ts";
 import { plural } from "../ui/time.tsx";
 import { isShared } from "./columns.ts";
-import { secretsOf, type Edit, type Side, type State } from "./sheet.ts";
+import { secretsOf, type Edit, type Side, type State, type Verdict } from "./sheet.ts";
 
 export interface Cell {
   readonly prefix: string;
@@ -52,17 +52,20 @@ export interface Cell {
 }
 
 export interface Row {
+  readonly id: string;
   readonly name: string;
   /** Otherwise it is a secret that stands for no variable yet. */
   readonly isVariable: boolean;
   readonly cells: readonly Cell[];
   /** Absent for one environment, and while values are not read. */
-  readonly verdict: "Missing" | "Differs" | "Same" | "Same text" | undefined;
+  readonly verdict: Verdict | undefined;
+  /** The verdict is that of a comparison, which has seen more than the cells show. */
+  readonly isJudged?: true;
 }
 
 /** Whether the environments may differ in it, although its verdict does not say so. */
-export function isUncompared({ verdict, cells }: Row): boolean {
-  if (verdict === "Differs" || verdict === "Missing") return false;
+export function isUncompared({ verdict, cells, isJudged }: Row): boolean {
+  if (isJudged || verdict === "Differs" || verdict === "Missing") return false;
   const open = verdict === "Same" ? ["unknown"] : ["unknown", "closed", "value"];
   return cells.some(({ state, staged }) => open.includes(state) && staged !== "removed");
 }
@@ -145,11 +148,12 @@ export function rowsOf(state: State, region: string, proposals: readonly Proposa
         : cell;
     });
     const verdict = variableVerdict(cells.filter(isCompared), sides.filter(isCompared), name);
-    return { name, isVariable: true, cells: cells.map(shown), verdict };
+    return { id: `variable ${name}`, name, isVariable: true, cells: cells.map(shown), verdict };
   });
   const secretRows = Array.from(others, (name): Row => {
     const cells = sides.map((side, at) => secretCell(side, name, bySuffix[at]?.get(name), state));
     return {
+      id: `secret ${name}`,
       name,
       isVariable: false,
       cells: cells.map(shown),
@@ -157,11 +161,17 @@ export function rowsOf(state: State, region: string, proposals: readonly Proposa
     };
   });
   const keyed = [...variableRows, ...secretRows].map(
-    (row) => [row.name.toUpperCase(), row] as const,
+    (row) => [row.name.toUpperCase(), withJudgement(row, state)] as const,
   );
   return keyed
     .sort(([one], [other]) => (one < other ? -1 : Number(one > other)))
     .map(([, row]) => row);
+}
+
+function withJudgement(row: Row, { verdicts }: State): Row {
+  const verdict = verdicts.get(row.id);
+  const isOpen = row.cells.some(({ staged, state }) => staged !== undefined || state === "other");
+  return verdict === undefined || isOpen ? row : { ...row, verdict, isJudged: true };
 }
 
 function blank(side: Side, name: string): Cell {

@@ -1,8 +1,10 @@
 // The state of a grid: the values that were read, those that are revealed, and the staged edits.
 // It lives as long as its page, and is in no cache.
+//
+// A value that the page holds is never shown without a new read. Otherwise a user whose access has
+// ended could still reveal it, and the audit log would not know.
 import { isSameContent, type Wanted } from "../../features/environments/shared/changes.ts";
-import { preparePromotion } from "../../features/environments/shared/promotion.ts";
-import { type RenamePlan, planRename } from "../../features/environments/shared/rename.ts";
+import type { RenamePlan } from "../../features/environments/shared/rename.ts";
 import type { Rename } from "../../features/environments/shared/renamed-references.ts";
 import { resultsOf, type Result } from "../../features/environments/shared/results.ts";
 import {
@@ -12,11 +14,8 @@ import {
   type Variable,
 } from "../../features/environments/shared/variables.ts";
 import { autoMark } from "../../contract/sensitive.ts";
-import { call } from "../api.ts";
 import { createStore } from "../ui/store.ts";
 import type { Column } from "./columns.ts";
-import { client } from "../ui/client.ts";
-import { lastPart } from "../folders/inside.ts";
 import { readValues, type Outcome } from "./read-values.ts";
 
 export interface Edit extends Wanted {
@@ -47,6 +46,11 @@ export interface Side extends Column {
   readonly edits: ReadonlyMap<string, Edit>;
 }
 
+export type Verdict = "Missing" | "Differs" | "Same" | "Same text";
+
+/** A row's verdict holds until one of the secrets in `sources` changes, appears or disappears. */
+export type Judgements = ReadonlyMap<string, { verdict: Verdict; sources: readonly string[] }>;
+
 export interface State {
   readonly sides: readonly Side[];
   /** Each as its folder and its variable's name. */
@@ -55,6 +59,10 @@ export interface State {
   readonly added: readonly string[];
   /** Why each of these secrets could not be read. */
   readonly problems: ReadonlyMap<string, string>;
+  /** The verdicts of the last comparison that still hold, by the ID of their row. */
+  readonly verdicts: ReadonlyMap<string, Verdict>;
+  /** The last comparison has covered the present version of each secret. */
+  readonly isCompared: boolean;
   readonly reads: number;
   readonly error?: unknown;
 }
@@ -86,18 +94,30 @@ export function secretsOf({ included, secrets, used }: Column): FolderSecret[] {
   return [...included.flatMap((each) => each.secrets), ...secrets, ...used].filter(hasVariables);
 }
 
-const renamer: typeof client = {
-  ...client,
-  // The response may have values, which `read` rejects.
-  getEnvironment: (request = {}) => call("GetEnvironment", request),
-};
-
 function isPlain({ mark }: FolderSecret): boolean {
   return mark === "true" || mark === autoMark;
 }
 
+export function isReadable(column: Column): boolean {
+  return (column.may.read || column.isPartial) && secretsOf(column).length > 0;
+}
+
+function listVersions(columns: readonly Column[]): ReadonlyMap<string, string | undefined> {
+  return new Map(columns.flatMap(secretsOf).map(({ name, versionId }) => [name, versionId]));
+}
+
+function describeLayout(columns: readonly Column[]): string {
+  return columns.map((each) => [each.prefix, each.definitionVersionId, each.may.read]).join();
+}
+
 function keyOf({ name, versionId }: FolderSecret): string {
   return `${name} ${versionId}`;
+}
+
+function keep(values: Map<string, Outcome>, key: string, name: string, outcome: Outcome): void {
+  values.set(key, outcome);
+  // The listing may be behind.
+  if ("value" in outcome) values.set(keyOf({ name, mark: undefined, ...outcome }), outcome);
 }
 
 const keptMs = 300_000;
@@ -108,6 +128,8 @@ export class Sheet {
     revealed: undefined,
     added: [],
     problems: new Map(),
+    verdicts: new Map(),
+    isCompared: false,
     reads: 0,
   });
   /** The folders that stay on screen. */
@@ -117,6 +139,9 @@ export class Sheet {
   readonly #reading = new Map<string, Promise<void>>();
   readonly #edits = new Map<string, ReadonlyMap<string, Edit>>();
   #timer: ReturnType<typeof setTimeout> | undefined;
+  #comparison: { readonly columns: readonly Column[]; readonly rows: Judgements } | undefined;
+  /** Repeats the last save, whose outcome is not known. The server applies it at most once. */
+  repeatSave: (() => Promise<void>) | undefined;
 
   constructor(prefixes: readonly string[]) {
     this.prefixes = prefixes;
@@ -124,6 +149,10 @@ export class Sheet {
 
   /** Reads the settings, and the new versions of the secrets that an edit needs. */
   show(columns: readonly Column[]): void {
+    const closed = columns.filter(({ may }) => !may.read).map(({ prefix }) => prefix);
+    if (this.#columns.some(({ may, prefix }) => may.read && closed.includes(prefix))) {
+      this.#forget();
+    }
     this.#columns = columns;
     this.prefixes = columns.map(({ prefix }) => prefix);
     this.#rebuild();
@@ -137,11 +166,20 @@ export class Sheet {
     }
   }
 
+  /** Drops every value that was read, also from the edits that have copied one. */
+  #forget(): void {
+    this.#values.clear();
+    for (const [prefix, edits] of this.#edits) {
+      this.#edits.set(prefix, new Map([...edits].filter(([, it]) => !(it.like ?? it.rename))));
+    }
+    this.#set({ revealed: undefined });
+  }
+
   side(prefix: string): Side | undefined {
     return this.store.get().sides.find((side) => side.prefix === prefix);
   }
 
-  /** Each read is audited. Never rejects: a failure is in the state. */
+  /** Reads the values that the page lacks. Never rejects: a failure is in the state. */
   async read(isWanted: (secret: FolderSecret) => boolean): Promise<void> {
     for (const [key, outcome] of this.#values) if ("problem" in outcome) this.#values.delete(key);
     await this.#read(isWanted);
@@ -153,30 +191,49 @@ export class Sheet {
     const wanted = all.filter((secret) => !this.#values.has(keyOf(secret)) && isWanted(secret));
     const fresh = wanted.filter((secret) => !this.#reading.has(keyOf(secret)));
     if (fresh.length > 0) {
-      const reading = this.#fetch(new Map(fresh.map((secret) => [secret.name, keyOf(secret)])));
+      const reading = this.#fetch(fresh, this.#values).then(() => {
+        for (const secret of fresh) this.#reading.delete(keyOf(secret));
+      });
       for (const secret of fresh) this.#reading.set(keyOf(secret), reading);
     }
     await Promise.all(wanted.flatMap((secret) => this.#reading.get(keyOf(secret)) ?? []));
   }
 
-  async #fetch(keys: ReadonlyMap<string, string>): Promise<void> {
+  /** Reads values in order to show or copy them. Returns false after a failure. */
+  async readAgain(isWanted: (secret: FolderSecret) => boolean): Promise<boolean> {
+    this.#forgetLater();
+    return this.#fetch(this.#columns.flatMap(secretsOf).filter(isWanted), this.#values);
+  }
+
+  /** Reads all values, and keeps only the verdicts that `judge` finds with them. */
+  async compare(judge: (state: State) => Judgements): Promise<void> {
+    const columns = this.#columns;
+    const values = new Map<string, Outcome>();
+    if (!(await this.#fetch(columns.filter(isReadable).flatMap(secretsOf), values))) return;
+    for (const [key, outcome] of values) if ("problem" in outcome) this.#values.set(key, outcome);
+    const { sides, problems } = this.#build(columns, values);
+    const stored = sides.map((side) => ({ ...side, edits: new Map<string, Edit>() }));
+    const state = { ...this.store.get(), sides: stored, problems, verdicts: new Map() };
+    this.#comparison = { columns, rows: judge(state) };
+    this.#rebuild();
+  }
+
+  /** Each read is audited. Returns false after a failure. */
+  async #fetch(secrets: readonly FolderSecret[], values: Map<string, Outcome>): Promise<boolean> {
+    const keys = new Map(secrets.map((secret) => [secret.name, keyOf(secret)]));
     this.#set({ reads: this.store.get().reads + 1, error: undefined });
     try {
       for await (const outcomes of readValues([...keys.keys()])) {
-        for (const [name, outcome] of outcomes) this.#keep(keys.get(name) ?? "", name, outcome);
+        for (const [name, outcome] of outcomes) keep(values, keys.get(name) ?? "", name, outcome);
         this.#rebuild();
       }
+      return true;
     } catch (error) {
       this.#set({ error });
+      return false;
+    } finally {
+      this.#set({ reads: this.store.get().reads - 1 });
     }
-    for (const key of keys.values()) this.#reading.delete(key);
-    this.#set({ reads: this.store.get().reads - 1 });
-  }
-
-  #keep(key: string, name: string, outcome: Outcome): void {
-    this.#values.set(key, outcome);
-    // The listing may be behind.
-    if ("value" in outcome) this.#values.set(keyOf({ name, mark: undefined, ...outcome }), outcome);
   }
 
   /** Secret values do not stay in an abandoned browser, unless an edit may need them. */
@@ -193,28 +250,57 @@ export class Sheet {
     }, keptMs);
   }
 
-  /** The variable as it would be with its edit. It reads the value if it must. */
+  /** Returns the variable as it would be with its edit, or undefined if it cannot be read now. */
   async valueOf(prefix: string, name: string): Promise<Edit["value"]> {
-    const edit = this.side(prefix)?.edits.get(name);
-    if (edit !== undefined) return edit.value;
-    const secretName = this.side(prefix)?.variables.get(name)?.secret.name;
-    await this.read((secret) => secret.name === secretName);
-    return this.side(prefix)?.variables.get(name)?.value;
+    const find = () => this.side(prefix)?.edits.get(name) ?? this.side(prefix)?.variables.get(name);
+    const source = this.#findSource(prefix, name);
+    const isRead = await this.readAgain((secret) => secret.name === source);
+    return isRead && !this.store.get().problems.has(source ?? "") ? find()?.value : undefined;
+  }
+
+  /** Returns the name of the secret from which a cell has its value. A typed value has none. */
+  #findSource(prefix: string, name: string): string | undefined {
+    const side = this.side(prefix);
+    const edit = side?.edits.get(name);
+    if (edit === undefined) return side?.variables.get(name)?.secret.name;
+    return (edit.like ?? (edit.rename && side?.variables.get(edit.rename.from)))?.secret.name;
   }
 
   /** Reads the variable, and then the secrets that its references lead to. */
-  async resolve(prefix: string, name: string): Promise<void> {
-    if (this.side(prefix)?.edits.has(name) === true) return;
-    for (const needed = new Set<string>(); ;) {
-      const { sources = [] } = this.side(prefix)?.variables.get(name) ?? {};
-      if (sources.every(({ secretId }) => needed.has(secretId))) return;
-      for (const { secretId } of sources) needed.add(secretId);
-      await this.read((secret) => needed.has(secret.name));
+  async revealOne(prefix: string, name: string): Promise<void> {
+    const listSources = (): readonly string[] => {
+      const side = this.side(prefix);
+      const { sources = [] } = side?.edits.has(name) ? {} : (side?.variables.get(name) ?? {});
+      return [this.#findSource(prefix, name) ?? [], sources.map((it) => it.secretId)].flat();
+    };
+    for (const read = new Set<string>(); ;) {
+      const fresh = listSources().filter((each) => !read.has(each));
+      if (fresh.length === 0) break;
+      if (!(await this.readAgain((secret) => fresh.includes(secret.name)))) return;
+      for (const each of fresh) read.add(each);
     }
+    this.#reveal([[prefix, name]]);
   }
 
-  reveal(cells: Iterable<string> | undefined): void {
-    this.#set({ revealed: cells && new Set(cells) });
+  async revealAll(): Promise<void> {
+    const readable = new Set(this.#columns.filter(isReadable).flatMap(secretsOf));
+    if (!(await this.readAgain((secret) => readable.has(secret)))) return;
+    const cells = this.store
+      .get()
+      .sides.flatMap(({ prefix, variables, edits }) =>
+        [...variables.keys(), ...edits.keys()].map((name) => [prefix, name] as const),
+      );
+    this.#reveal(cells);
+  }
+
+  #reveal(cells: readonly (readonly [prefix: string, name: string])[]): void {
+    const { revealed = [], problems } = this.store.get();
+    const read = cells.filter((cell) => !problems.has(this.#findSource(...cell) ?? ""));
+    this.#set({ revealed: new Set([...revealed, ...read.map((cell) => cell.join(""))]) });
+  }
+
+  hide(): void {
+    this.#set({ revealed: undefined });
   }
 
   addRow(name: string): void {
@@ -236,8 +322,13 @@ export class Sheet {
       else {
         const needs = own && isNamedByValue(prefix, own.secret) ? own.secret.name : edit.needs;
         const earlier: Partial<Edit> = edits.get(name) ?? { base: stampOf(current) };
-        const { base, protection, notes = [] } = earlier;
-        edits.set(name, { ...(protection && { protection, notes }), ...edit, base, needs });
+        const { base, protection, notes = [], rename, previous } = earlier;
+        // A new value for a renamed variable is still a part of that rename.
+        const kept = {
+          ...(protection && { protection, notes }),
+          ...(rename && { rename, previous }),
+        };
+        edits.set(name, { ...kept, ...edit, base, needs });
       }
     }
     this.#edits.set(prefix, edits);
@@ -251,80 +342,6 @@ export class Sheet {
     this.#rebuild();
   }
 
-  /** Reads the values in `from`, and the secrets in `to` that would get one as a key. */
-  async promote(names: readonly string[], from: string, to: string): Promise<void> {
-    const namesake = (name: string): string | undefined => {
-      const source = ownVariable(this.side(from), name);
-      return source?.isOwn === false ? to + source.secret.name.slice(from.length) : undefined;
-    };
-    const sources = names.map((name) => ownVariable(this.side(from), name)?.secret.name);
-    const needed = new Set([...sources, ...names.map(namesake)]);
-    await this.read(({ name }) => needed.has(name));
-    const wishes = names.map((name) => {
-      const stored = ownVariable(this.side(from), name);
-      const { prefix: origin = from } = this.side(from)?.variables.get(name) ?? {};
-      const lack = origin === from ? "does not have it" : `inherits it from ${origin}`;
-      const edit = this.side(from)?.edits.get(name);
-      const own = {
-        name,
-        prefix: from,
-        secret: { name: from + name, mark: undefined },
-        isOwn: true,
-      };
-      const source = { ...own, covered: [], rivals: [], ...stored, value: (edit ?? stored)?.value };
-      const isMissing = edit === undefined ? stored === undefined : edit.value === undefined;
-      const side = this.side(from);
-      const wish =
-        isMissing || side === undefined
-          ? { reason: `${lastPart(from)} ${lack}` }
-          : preparePromotion(
-              edit ? { ...source, secret: { ...source.secret, mark: "", details: {} } } : source,
-              [...side.included, side],
-            );
-      return [name, { value: undefined, ...wish, needs: namesake(name) }] as const;
-    });
-    this.stage(to, wishes);
-  }
-
-  /** In each environment that the user may change, or in none. It reads their values. */
-  async rename(from: string, to: string): Promise<void> {
-    const findWritable = (): Side[] => this.store.get().sides.filter(({ may }) => may.write);
-    const needed = new Set(
-      findWritable()
-        .flatMap(secretsOf)
-        .map(({ name }) => name),
-    );
-    await this.read(({ name }) => needed.has(name));
-    const sides = findWritable();
-    const holder = sides.find((side) => ownVariable(side, from) ?? side.edits.has(from));
-    if (holder === undefined) return;
-    const targets = sides.map((side) => ({
-      folders: [...side.included, side],
-      staged: new Map([...side.edits].filter(([, { reason }]) => reason === undefined)),
-    }));
-    const rename = { from, to };
-    const plan = await planRename(renamer, targets, rename).catch((error: unknown) => ({
-      reason: `it cannot be checked: ${(error as Error).message}`,
-    }));
-    if ("reason" in plan) {
-      const overrider = "overrider" in plan ? plan.overrider : undefined;
-      const isHidden = overrider !== undefined && this.side(overrider) === undefined;
-      const how = isHidden
-        ? `. To rename both, show the column of ${overrider} and rename again`
-        : "";
-      this.stage(holder.prefix, [[to, { value: undefined, reason: plan.reason + how }]]);
-      return;
-    }
-    for (const [prefix, wishes] of plan.wanted) {
-      const edits = Array.from(wishes, ([name, wish]): [string, Edit] => {
-        const notes = [...(name === to ? plan.warnings : []), ...(wish.notes ?? [])];
-        const previous = this.side(prefix)?.edits.get(name);
-        return [name, { ...wish, notes, rename, previous, hazards: plan.hazards }];
-      });
-      this.stage(prefix, edits);
-    }
-  }
-
   /** A rename is left out as a whole, because its references and columns depend on each other. */
   leaveOut(prefix: string, name: string): void {
     const rename = this.side(prefix)?.edits.get(name)?.rename;
@@ -334,22 +351,39 @@ export class Sheet {
     }
     for (const side of this.store.get().sides) {
       const parts = [...side.edits].filter(([, edit]) => edit.rename === rename);
-      this.stage(
-        side.prefix,
-        parts.map(([each, { previous }]) => [each, previous]),
-      );
+      const removed = parts.map(([each]) => [each, undefined] as const);
+      this.stage(side.prefix, [
+        ...removed,
+        ...parts.map(([it, edit]) => [it, edit.previous] as const),
+      ]);
     }
   }
 
   #rebuild(): void {
+    const { columns = [], rows = [] } = this.#comparison ?? {};
+    const [then, now] = [listVersions(columns), listVersions(this.#columns)];
+    const isSame = (name: string): boolean => then.get(name) === now.get(name);
+    const isOfLayout = describeLayout(columns) === describeLayout(this.#columns);
+    const holding = [...rows].filter(([, { sources }]) => isOfLayout && sources.every(isSame));
+    this.#set({
+      ...this.#build(this.#columns, this.#values),
+      verdicts: new Map(holding.map(([id, { verdict }]) => [id, verdict])),
+      isCompared: isOfLayout && [...now.keys()].every(isSame),
+    });
+  }
+
+  #build(
+    columns: readonly Column[],
+    values: ReadonlyMap<string, Outcome>,
+  ): Pick<State, "sides" | "problems"> {
     const problems = new Map<string, string>();
     const withValue = (secret: FolderSecret): FolderSecret => {
-      const outcome = hasVariables(secret) ? this.#values.get(keyOf(secret)) : undefined;
+      const outcome = hasVariables(secret) ? values.get(keyOf(secret)) : undefined;
       if (outcome === undefined || "value" in outcome) return { ...secret, ...outcome };
       problems.set(secret.name, outcome.problem);
       return secret;
     };
-    const sides = this.#columns.map((column): Side => {
+    const sides = columns.map((column): Side => {
       const folder = { ...column, secrets: column.secrets.map(withValue) };
       const edits = this.#edits.get(column.prefix) ?? new Map<string, Edit>();
       const included = column.included.map((each) => ({
@@ -360,7 +394,7 @@ export class Sheet {
       const variables = resultsOf([...included, folder], used);
       return { ...folder, included, used, variables, edits };
     });
-    this.#set({ sides, problems });
+    return { sides, problems };
   }
 
   #set(changed: Partial<State>): void {

@@ -1,10 +1,10 @@
 // The grid itself. It is a plain table, because a thousand cells of Cloudscape's would lag.
+import { RequestButton } from "../grants/lazy-request-button.tsx";
 import { endlessReview, requiresReview } from "../../contract/errors/required-review.ts";
 import { formatTime } from "../ui/time.tsx";
 import Icon from "@cloudscape-design/components/icon";
 import { useDeferredValue, type ReactNode } from "react";
 import { doubtfulFolders } from "../../features/environments/shared/results.ts";
-import { RequestButton } from "../grants/request-button.tsx";
 import { folderPath } from "../ui/folders.ts";
 import { breakable } from "../ui/breakable.tsx";
 import { href } from "../ui/links.ts";
@@ -64,8 +64,8 @@ export function Table({ sheet, sides, folder, rows, selected, onSelect, head }: 
           </tr>
         </thead>
         <tbody>
-          {rows.slice(0, limit).map(({ name, isVariable, cells, verdict }) => (
-            <tr key={`${isVariable} ${name}`}>
+          {rows.slice(0, limit).map(({ id, name, isVariable, cells, verdict }) => (
+            <tr key={id}>
               <th scope="row">
                 <div className="grid-name">
                   {isVariable ? (
@@ -97,7 +97,7 @@ export function Table({ sheet, sides, folder, rows, selected, onSelect, head }: 
 
 function Heading({ side, folder }: { readonly side: Side; readonly folder: string }): ReactNode {
   const { prefix, isPartial, primaryRegion, requestablePrefix: requestable, may } = side;
-  const name = prefix.slice(folder.length, -1);
+  const name = prefix.slice(prefix.startsWith(folder) ? folder.length : 0, -1);
   const note = Object.entries({
     "No access": isLocked(side) && requestable === undefined,
     "You may not see all of it": isPartial && !isLocked(side),

@@ -11,23 +11,17 @@ import { TextInput } from "../ui/fields.tsx";
 import { lastPart } from "../folders/inside.ts";
 import { NameButton } from "./name-button.tsx";
 import type { Row } from "./rows.ts";
-import { ownVariable, secretsOf, type Sheet, type Side, type State } from "./sheet.ts";
+import { isReadable, ownVariable, secretsOf, type Sheet, type Side, type State } from "./sheet.ts";
 
 const nameRule = "A name has up to 256 letters, digits and characters of _.-";
 
-function isReadable(side: Side): boolean {
-  return (side.may.read || side.isPartial) && secretsOf(side).length > 0;
-}
-
-function isAllRead({ sides, problems }: State): boolean {
+function isAllCompared({ sides, problems, isCompared }: State): boolean {
   const all = sides.filter(isReadable).flatMap(secretsOf);
-  return all.every(({ name, value }) => value !== undefined || problems.has(name));
+  return isCompared || all.every(({ name, value }) => value !== undefined || problems.has(name));
 }
 
-function readAll(sheet: Sheet): Promise<void> {
-  const all = sheet.store.get().sides.filter(isReadable).flatMap(secretsOf);
-  const names = new Set(all.map(({ name }) => name));
-  return sheet.read(({ name }) => names.has(name));
+async function compare(sheet: Sheet): Promise<void> {
+  await sheet.compare((await import("./comparison.ts")).judgeRows);
 }
 
 const maxNamed = 10;
@@ -42,8 +36,8 @@ export function Uncompared({
 }): ReactNode {
   const state = sheet.store.use();
   const names = rows.map(({ name }) => name);
-  const action = !isAllRead(state) && (
-    <Button loading={state.reads > 0} onClick={() => void readAll(sheet)}>
+  const action = !isAllCompared(state) && (
+    <Button loading={state.reads > 0} onClick={() => void compare(sheet)}>
       Compare them
     </Button>
   );
@@ -66,24 +60,18 @@ export function ReadButton({ sheet }: { readonly sheet: Sheet }): ReactNode {
   const { sides, revealed } = state;
   const [isPending, setPending] = useState(false);
   const readable = sides.filter(isReadable);
-  const compares = readable.length > 1 && !isAllRead(state);
+  const compares = readable.length > 1 && !isAllCompared(state);
   const press = async (): Promise<void> => {
     setPending(true);
-    await readAll(sheet);
+    await (compares ? compare(sheet) : sheet.revealAll());
     setPending(false);
-    const all = sheet.store
-      .get()
-      .sides.flatMap(({ prefix, variables, edits }) =>
-        [...variables.keys(), ...edits.keys()].map((name) => prefix + name),
-      );
-    if (!compares) sheet.reveal(all);
   };
   if (readable.length === 0) return null;
   if (revealed !== undefined) {
     return (
       <Button
         onClick={() => {
-          sheet.reveal(undefined);
+          sheet.hide();
         }}
       >
         Hide values
@@ -109,11 +97,19 @@ export function AddVariable({ sheet, prefix, onAdd }: AddProps): ReactNode {
   const [typed, setTyped] = useState("");
   const [, name = "", value] = /^\s*([^=]*?)\s*(?:=(.*))?$/.exec(typed) ?? [];
   const isValid = isVariableName(name);
-  const add = (): void => {
+  const [unclear, setUnclear] = useState<string>();
+  const add = async (): Promise<void> => {
+    setTyped("");
+    const wish =
+      value === undefined ? undefined : (await import("./typed-line.ts")).parseLine(name, value);
+    if (wish === "unclear") {
+      setTyped(typed);
+      setUnclear(typed);
+      return;
+    }
     onAdd();
     sheet.addRow(name);
-    if (value !== undefined) sheet.stage(prefix, [[name, { value, isTyped: true }]]);
-    setTyped("");
+    if (wish !== undefined) sheet.stage(prefix, [[name, { ...wish, isTyped: true }]]);
     requestAnimationFrame(() => {
       const cell = document.querySelector<HTMLElement>(`[aria-label="Edit ${prefix}${name}"]`);
       if (value === undefined) cell?.focus();
@@ -125,7 +121,7 @@ export function AddVariable({ sheet, prefix, onAdd }: AddProps): ReactNode {
       className="row"
       onSubmit={(event) => {
         event.preventDefault();
-        if (isValid) add();
+        if (isValid) void add();
       }}
     >
       <TextInput
@@ -140,6 +136,11 @@ export function AddVariable({ sheet, prefix, onAdd }: AddProps): ReactNode {
         Add
       </Button>
       {typed !== "" && !isValid && <span role="alert">{nameRule}</span>}
+      {typed === unclear && (
+        <span role="alert">
+          Programs read this line differently. Add only the name, and then type its value.
+        </span>
+      )}
     </form>
   );
 }
@@ -197,9 +198,10 @@ interface SelectionProps {
   readonly sheet: Sheet;
   readonly names: readonly string[];
   readonly onDone: (next: "review" | "stay") => void;
+  readonly addColumns: (prefixes: readonly string[]) => Promise<void>;
 }
 
-export function SelectionActions({ sheet, names, onDone }: SelectionProps): ReactNode {
+export function SelectionActions({ sheet, names, onDone, addColumns }: SelectionProps): ReactNode {
   const { sides } = sheet.store.use();
   const [only = ""] = names;
   const has = ({ variables, edits }: Side, name: string): boolean =>
@@ -212,8 +214,13 @@ export function SelectionActions({ sheet, names, onDone }: SelectionProps): Reac
     .filter(({ to, steps }) => steps !== 0 && (to.may.write || to.may.propose))
     .sort((one, other) => Number(one.steps !== 1) - Number(other.steps !== 1));
   const promote = async (at: number): Promise<void> => {
-    await sheet.promote(names, pairs[at]?.from.prefix ?? "", pairs[at]?.to.prefix ?? "");
+    const { stagePromotion } = await import("./moves.ts");
+    await stagePromotion(sheet, names, pairs[at]?.from.prefix ?? "", pairs[at]?.to.prefix ?? "");
     onDone("review");
+  };
+  const rename = async (to: string): Promise<void> => {
+    await (await import("./moves.ts")).stageRename(sheet, { from: only, to }, addColumns);
+    onDone("stay");
   };
   const owners = holders.filter((side) =>
     names.some((name) => ownVariable(side, name) ?? side.edits.has(name)),
@@ -252,11 +259,7 @@ export function SelectionActions({ sheet, names, onDone }: SelectionProps): Reac
               ? sides.some((side) => has(side, name)) && `${name} exists.`
               : nameRule
           }
-          onName={(name) =>
-            void sheet.rename(only, name).then(() => {
-              onDone("stay");
-            })
-          }
+          onName={(name) => void rename(name)}
         />
       )}
       {names.length === 1 && mayNameLogin(only) && <RotateButton sheet={sheet} name={only} />}

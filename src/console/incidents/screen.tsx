@@ -1,5 +1,7 @@
 // The questions of an incident. Each reads whole audit logs, so it runs only when it is submitted,
 // or when the link in a person's row asks for the preview of their offboarding.
+import { ownOffboarding } from "../../contract/errors/access.ts";
+import { useCall } from "../ui/calls.ts";
 import Button from "@cloudscape-design/components/button";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import FormField from "@cloudscape-design/components/form-field";
@@ -14,7 +16,7 @@ import { callWithGuard } from "../ui/guarded-write.ts";
 import { useCan } from "../ui/can.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { Choice, IncludePlain } from "../ui/fields.tsx";
-import { useWhoNamed, WhoInput } from "../ui/holders.tsx";
+import { whoNamed, WhoInput } from "../ui/holders.tsx";
 import { SecretInput } from "../ui/name-inputs.tsx";
 import { Actions, Page } from "../ui/page.tsx";
 import { PermittedTabs, type Tab } from "../ui/permitted-tabs.tsx";
@@ -166,7 +168,7 @@ function Form({ id, about, choice: offered, run }: Question): ReactNode {
             <Button variant="primary" disabled={lacksName} loading={isPending}>
               {id === "offboard" ? "Preview" : "Show"}
             </Button>
-            {id === "offboard" && report && !isPending && (
+            {id === "offboard" && report?.isOfNobody === false && !isPending && (
               <OffboardButton
                 who={who}
                 options={{ since: startOf(choice), includePlain, accept }}
@@ -203,7 +205,6 @@ function useOnArrival(action: (() => void) | undefined): void {
 /** Returns the full name that the last run was about, and the function that completes a name. */
 function useFullName(about: Question["about"]): [string, (name: string) => Promise<string>] {
   const [last, setLast] = useState("");
-  const whoNamed = useWhoNamed();
   const complete = async (name: string): Promise<string> => {
     const full = about === "Person or principal" ? await whoNamed(name) : name;
     setLast(full);
@@ -247,7 +248,11 @@ function OffboardButton({ who, options, start }: OffboardProps): ReactNode {
   const confirm = (): void => {
     start((inquiry) => offboard(inquiry, who, { ...options, rotate }));
   };
-  if (useCan("Offboard", undefined, { who }) !== true || who.startsWith("role/")) return null;
+  const own = useCall("WhoAmI", { includeAccess: true }).data;
+  if (useCan("Offboard", undefined, { who }) !== true || who.startsWith("role/") || !own) {
+    return null;
+  }
+  if (own.access?.holder === who) return <span role="alert">{ownOffboarding}</span>;
   return (
     <>
       <Button formAction="none" onClick={toggle}>

@@ -11,9 +11,9 @@ import type { ListRotationsResponse, RotationSummary } from "../../generated/pub
 import { Environments, FirstApplication, useInside } from "../environment/applications.tsx";
 import { RotationLink } from "../rotation/summary.tsx";
 import { Redirect } from "../ui/redirect.tsx";
-import { folderPath } from "../ui/folders.ts";
+import { folderPath, useMayCreateIn } from "../ui/folders.ts";
 import { useCall } from "../ui/calls.ts";
-import { useCan, useCanAll } from "../ui/can.ts";
+import { useCan } from "../ui/can.ts";
 import { Page } from "../ui/page.tsx";
 import { ListPanel, Panel } from "../ui/panels.tsx";
 import { PageLink, Secondary } from "../ui/text.tsx";
@@ -60,7 +60,7 @@ function Overview(): ReactNode {
         </Container>
       )}
       <div role="status">
-        <Verdict checks={health.checks} />
+        <Verdict {...health} />
       </div>
       {mayList && <Applications />}
       <Figures {...health} />
@@ -80,23 +80,40 @@ function Overview(): ReactNode {
 }
 
 function useIsEmpty(): boolean {
-  const enabled = useCanAll([["ListSecrets"], ["CreateSecret"]]) === true;
+  const enabled = [useCan("ListSecrets"), useMayCreateIn("")].every(Boolean);
   const page = useCall("ListSecrets", { maxResults: 1 }, { enabled }).data;
   return page?.secretList.length === 0 && page.nextToken === undefined;
 }
 
-function Verdict({ checks }: { readonly checks: readonly Check[] }): ReactNode {
+/** Names the linked regions with which nothing is exchanged now. */
+function listCutOff({ regions }: Health): string {
+  const links = regions?.regions ?? [];
+  const broken = links.filter(({ trouble, silentSince }) => (trouble ?? silentSince) !== undefined);
+  return broken.map(({ region }) => region).join(", ");
+}
+
+function Verdict(health: Health): ReactNode {
+  const { checks } = health;
   const count = (status: Check["status"]): number =>
     checks.filter((each) => each.status === status).length;
   const [errors, warnings, skipped] = [count("error"), count("warning"), count("skipped")];
   const unknown = skipped > 0 && `${plural(skipped, "check")} could not run.`;
-  if (errors + warnings > 0) {
-    const found = [
-      errors > 0 && plural(errors, "problem"),
-      warnings > 0 && plural(warnings, "warning"),
-    ];
+  const found = [
+    errors > 0 && plural(errors, "problem"),
+    warnings > 0 && plural(warnings, "warning"),
+  ]
+    .filter(Boolean)
+    .join(" and ");
+  if (listCutOff(health) !== "") {
     return (
-      <Alert type={errors > 0 ? "error" : "warning"} header={found.filter(Boolean).join(" and ")}>
+      <Alert type="error" header={`Replication with ${listCutOff(health)} has stopped`}>
+        {found && `${found}.`} {unknown}
+      </Alert>
+    );
+  }
+  if (found !== "") {
+    return (
+      <Alert type={errors > 0 ? "error" : "warning"} header={found}>
         {unknown}
       </Alert>
     );
@@ -128,18 +145,19 @@ function rotationsMetric({ failed, overdue }: Health): Metric {
   return failed && overdue && [countOf(failed), `${countOf(overdue)} overdue`];
 }
 
-function lagMetric({ regions }: Health): Metric {
+function lagMetric(health: Health): Metric {
+  const { regions } = health;
   if (regions === undefined) return undefined;
+  if (listCutOff(health) !== "") return ["Stopped", `With ${listCutOff(health)}`];
   const [worst] = regions.regions.toSorted(
     (one, other) => (other.behindSeconds ?? 0) - (one.behindSeconds ?? 0),
   );
   if (worst === undefined) return ["–", "No linked region"];
   const { region = "", behindSeconds = 0 } = worst;
-  const troubled = regions.regions
-    .filter(({ trouble }) => trouble !== undefined)
-    .map((each) => each.region);
-  const note = troubled.length > 0 ? `Error on the link to ${troubled.join(", ")}` : `To ${region}`;
-  return [behindSeconds === 0 ? "< 1 second" : formatDuration(behindSeconds * 1000), note];
+  return [
+    behindSeconds === 0 ? "< 1 second" : formatDuration(behindSeconds * 1000),
+    `To ${region}`,
+  ];
 }
 
 function backupMetric({ status }: Health): Metric {

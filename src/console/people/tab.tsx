@@ -1,4 +1,7 @@
-// The people who have signed in. One step leads to their access, requests and offboarding.
+// The people who have signed in, and the local users. One step leads to their access, requests and
+// offboarding.
+import { isServiceTokenUser } from "../../base/service-token-names.ts";
+import { holderPath } from "../ui/access-paths.ts";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { ReactNode } from "react";
 import type { PersonDescription } from "../../generated/public-contract.ts";
@@ -13,15 +16,32 @@ import { formatTime, Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
 import { addressNote, groupNames } from "./person.tsx";
 
+/** Describes each user that is no service token as a person. */
+function useLocalUsers(): readonly PersonDescription[] {
+  const request = { kind: "user" };
+  const enabled = useCan("ListPrincipals") === true;
+  const users = useWholeList("ListPrincipals", { enabled, request }).data?.items ?? [];
+  const mayListGrants = useCan("ListGrants") === true;
+  const all = useWholeList("ListGrants", { enabled: enabled && mayListGrants }).data?.items ?? [];
+  return users.flatMap(({ principal: who = "", groups: names }) => {
+    const groups = names.map((each) => `group/${each.replace(/^group\//, "")}`);
+    const grants = all.filter(({ holder = "" }) => [who, ...groups].includes(holder));
+    return isServiceTokenUser(who) ? [] : { who, subject: who, groups, grants };
+  });
+}
+
 export function People(): ReactNode {
+  const users = useLocalUsers();
   return (
     <Loaded query={useWholeList("ListPeople")}>
       {(list) => (
         <ListPanel
           {...list}
-          items={list.items.toSorted((one, other) => textOf(one).localeCompare(textOf(other)))}
+          items={[...list.items, ...users].sort((one, other) =>
+            textOf(one).localeCompare(textOf(other)),
+          )}
           title="People"
-          description="Everyone who has signed in through an identity provider."
+          description="The users, and everyone who has signed in through an identity provider."
           textOf={textOf}
           empty="Nobody has signed in yet. People appear here after their first single sign-on."
           columns={{
@@ -46,7 +66,9 @@ function Name(person: PersonDescription): ReactNode {
   const { who = "", address, subject, name } = person;
   return (
     <>
-      <PageLink to={personPath(who)}>{address ?? subject}</PageLink>
+      <PageLink to={who.startsWith("user/") ? holderPath(who) : personPath(who)}>
+        {address ?? subject}
+      </PageLink>
       <Secondary>{[name, addressNote(person)].filter(Boolean).join(". ")}</Secondary>
     </>
   );

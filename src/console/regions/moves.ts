@@ -53,7 +53,8 @@ export const moves: readonly Move[] = [
     id: "failback",
     operation: "FailBack",
     title: "Fail back",
-    purpose: "Return each secret to the region where it began, without loss.",
+    purpose:
+      "Return the secrets to the region that had them before the last failover or switchover, without loss.",
     send: (_, scope) => call("FailBack", scope),
   },
   {

@@ -1,4 +1,7 @@
 // The rotation of one secret: its settings, what is wrong, and its recent runs.
+import { isOvertaken } from "../../features/rotation/shared/rotation-hazards.ts";
+import { ReplicaNotice } from "../ui/replica-notice.tsx";
+import { usePrimaryElsewhere } from "../ui/standby.ts";
 import Alert from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
 import Container from "@cloudscape-design/components/container";
@@ -43,12 +46,13 @@ export function DetailsPage(): ReactNode {
     { secretId },
     { enabled: rotation?.state === "running", refetchMs: 1000 },
   );
-  const configure = usePermittedFunctions(secretId).mayConfigure && (
+  const isReplica = usePrimaryElsewhere(secretId) !== undefined;
+  const configure = usePermittedFunctions(secretId).mayConfigure && !isReplica && (
     <Button href={href(secretPath(secretId, "/rotation/configure"))}>
       {rotationLambdaArn === undefined ? "Set up rotation" : "Edit"}
     </Button>
   );
-  const actions = rotationLambdaArn !== undefined && (
+  const actions = rotationLambdaArn !== undefined && !isReplica && (
     <>
       {configure}
       <RotationActions secretId={secretId} of={rotation ?? {}} />
@@ -61,6 +65,7 @@ export function DetailsPage(): ReactNode {
       parents={[{ text: "Rotation", path: "/rotation" }]}
       actions={actions}
     >
+      <ReplicaNotice secretId={secretId} />
       <Permitted if={mayDescribe} to="see this rotation">
         <Loaded query={query}>
           {(response) =>
@@ -69,7 +74,7 @@ export function DetailsPage(): ReactNode {
                 <Empty title="This secret is not rotated" action={configure} />
               </Container>
             ) : (
-              <Details secretId={secretId} response={response} />
+              <Details {...{ secretId, response, isReplica }} />
             )
           }
         </Loaded>
@@ -137,15 +142,20 @@ function RotationActions({ secretId, of }: SummaryProps): ReactNode {
 function Details({
   secretId,
   response,
+  isReplica,
 }: {
   readonly secretId: string;
   readonly response: DescribeRotationResponse;
+  readonly isReplica: boolean;
 }): ReactNode {
   const { rotation = {}, rotationLambdaArn = "", rotationRules, timelines } = response;
-  const isStuck = isRetrying(rotation) || ["failed", "cancelled"].includes(rotation.state ?? "");
+  const isStuck =
+    isRetrying(rotation) ||
+    isOvertaken(rotation) ||
+    ["failed", "cancelled"].includes(rotation.state ?? "");
   return (
     <SpaceBetween size="l">
-      {isStuck && <Trouble secretId={secretId} of={rotation} />}
+      {isStuck && <Trouble secretId={secretId} of={rotation} isReplica={isReplica} />}
       <Panel title="Settings">
         <Properties
           of={{
@@ -160,20 +170,26 @@ function Details({
         />
       </Panel>
       {/* The end of a run may add or remove an objection, so the key starts a new search. */}
-      <ObjectionsPanel key={rotation.state} secretId={secretId} />
-      <Runs timelines={timelines} />
+      {!isReplica && <ObjectionsPanel key={rotation.state} secretId={secretId} />}
+      <Runs timelines={timelines} hasRun={rotation.state !== undefined} />
     </SpaceBetween>
   );
 }
 
-function Trouble({ secretId, of }: SummaryProps): ReactNode {
+function Trouble({
+  secretId,
+  of,
+  isReplica,
+}: SummaryProps & { readonly isReplica: boolean }): ReactNode {
   const [isAsking, setAsking] = useState(false);
   const step = stepNames[of.step ?? ""] ?? "";
   const headers: Readonly<Record<string, string>> = {
     failed: `The rotation failed at the step "${step}"`,
     running: "An attempt failed, and the rotation is being retried",
     cancelled: `The rotation was cancelled at the step "${step}"`,
+    abandoned: "The last rotation failed, and was then abandoned",
   };
+  const Retry = isOvertaken(of) ? RotateNowDialog : RetryDialog;
   const actions = (
     <Actions>
       {useCan("RetryRotation", secretId) === true && (
@@ -186,30 +202,34 @@ function Trouble({ secretId, of }: SummaryProps): ReactNode {
         </Button>
       )}
       {isAsking && (
-        <RetryDialog
+        <Retry
           secretId={secretId}
+          action="Retry now"
+          isEnabled={of.enabled === true}
           onClose={() => {
             setAsking(false);
           }}
         />
       )}
-      <ChangeButton
-        operation="AbandonRotation"
-        resource={secretId}
-        label="Abandon"
-        title="Abandon the run"
-        request={() => ({ secretId })}
-        success="Abandoned the run."
-      >
-        {risk} Prefer a retry. The schedule is kept.
-      </ChangeButton>
+      {!isOvertaken(of) && (
+        <ChangeButton
+          operation="AbandonRotation"
+          resource={secretId}
+          label="Abandon"
+          title="Abandon the run"
+          request={() => ({ secretId })}
+          success="Abandoned the run."
+        >
+          {risk} Prefer a retry. The schedule is kept.
+        </ChangeButton>
+      )}
     </Actions>
   );
   return (
     <Alert
       type={of.state === "failed" ? "error" : "warning"}
       header={headers[of.state ?? ""]}
-      action={actions}
+      action={!isReplica && actions}
     >
       <span className="wrap">{of.problem ?? risk}</span>
     </Alert>

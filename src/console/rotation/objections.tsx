@@ -121,8 +121,9 @@ interface DialogProps extends Props {
 export function RotateNowDialog({
   secretId,
   isEnabled,
+  action = "Rotate now",
   onClose,
-}: DialogProps & { readonly isEnabled: boolean }): ReactNode {
+}: DialogProps & { readonly isEnabled: boolean; readonly action?: string }): ReactNode {
   const rotate = useChange("RotateSecret", {
     errors: "inline",
     success: "Started the rotation.",
@@ -131,7 +132,7 @@ export function RotateNowDialog({
   return (
     <StartDialog
       secretId={secretId}
-      action="Rotate now"
+      action={action}
       change={rotate}
       start="now"
       onConfirm={(accepted) =>

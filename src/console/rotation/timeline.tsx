@@ -22,13 +22,19 @@ export const stepNames: Readonly<Record<string, string>> = {
 
 export function Runs({
   timelines,
+  hasRun,
 }: {
+  readonly hasRun: boolean;
   readonly timelines: readonly RotationTimeline[];
 }): ReactNode {
   return (
     <Panel title="Runs" description="The last ten, newest first.">
       {timelines.length === 0 ? (
-        "It has not run yet."
+        hasRun ? (
+          "Its steps are not known here, because it ran in another region or before a move."
+        ) : (
+          "It has not run yet."
+        )
       ) : (
         <ColumnLayout borders="horizontal">
           {timelines.map((each) => (

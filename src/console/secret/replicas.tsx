@@ -1,4 +1,6 @@
 // A secret's replicas in other regions, or on a replica, its primary region.
+import { toKeyId } from "../secrets/key-field.tsx";
+import { useActiveElsewhere } from "../ui/standby.ts";
 import Autosuggest from "@cloudscape-design/components/autosuggest";
 import Button from "@cloudscape-design/components/button";
 import Container from "@cloudscape-design/components/container";
@@ -6,7 +8,12 @@ import FormField from "@cloudscape-design/components/form-field";
 import Header from "@cloudscape-design/components/header";
 import Table from "@cloudscape-design/components/table";
 import { useState, type ReactNode } from "react";
-import { replicaPollMs, replicaStatus, type Replica } from "../secrets/replica-status.tsx";
+import {
+  listReplicas,
+  replicaPollMs,
+  replicaStatus,
+  type Replica,
+} from "../secrets/replica-status.tsx";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
@@ -21,7 +28,7 @@ export function ReplicasTab({ secret }: SecretProps): ReactNode {
 }
 
 function OfPrimary({ secret }: SecretProps): ReactNode {
-  const { name, replicationStatus = [], isConfigurable } = secret;
+  const { name, ruleReplicas = [], isConfigurable } = secret;
   useCall("DescribeSecret", { secretId: name }, { refetchMs: replicaPollMs });
   const mayAdd = useCan("ReplicateSecretToRegions", name) && isConfigurable;
   const mayRemove = useCan("RemoveRegionsFromReplication", name) && isConfigurable;
@@ -30,15 +37,17 @@ function OfPrimary({ secret }: SecretProps): ReactNode {
     setOpen(dialog);
   };
   const removal = (replica: Replica): ReactNode =>
-    mayRemove && (
-      <Button
-        variant="inline-link"
-        ariaLabel={`Remove ${replica.region ?? ""}`}
-        onClick={opener(replica)}
-      >
-        Remove
-      </Button>
-    );
+    ruleReplicas.includes(replica)
+      ? "A replication rule keeps it"
+      : mayRemove && (
+          <Button
+            variant="inline-link"
+            ariaLabel={`Remove ${replica.region ?? ""}`}
+            onClick={opener(replica)}
+          >
+            Remove
+          </Button>
+        );
   const add = mayAdd && <Button onClick={opener("add")}>Add a replica</Button>;
   return (
     <>
@@ -46,7 +55,7 @@ function OfPrimary({ secret }: SecretProps): ReactNode {
         wrapLines
         ariaLabels={{ tableLabel: "Replicas" }}
         header={<Header actions={add}>Replicas</Header>}
-        items={replicationStatus}
+        items={listReplicas(secret)}
         empty={<Empty title="No replicas">This secret exists only in {secret.region}.</Empty>}
         columnDefinitions={[
           { header: "Region", isRowHeader: true, cell: ({ region }) => region },
@@ -71,10 +80,10 @@ function AddDialog({ secret, onClose }: DialogProps): ReactNode {
   const [region, setRegion] = useState("");
   const [key, setKey] = useState("");
   const linked = useCall("ListRegions", {}, { enabled: useCan("ListRegions") === true });
-  const taken = secret.replicationStatus?.map((each) => each.region) ?? [];
+  const taken = listReplicas(secret).map((each) => each.region);
   const free = linked.data?.regions.filter((each) => !taken.includes(each.region)) ?? [];
   const change = useChange("ReplicateSecretToRegions", { onSuccess: onClose, errors: "inline" });
-  const addReplicaRegions = [{ region, kmsKeyId: key || undefined }];
+  const addReplicaRegions = [{ region, kmsKeyId: toKeyId(key) || undefined }];
   return (
     <Dialog
       title="Add a replica"
@@ -135,12 +144,14 @@ function OfReplica({ secret: { name, region, primaryRegion } }: SecretProps): Re
   };
   const success = `${name} is now a standalone secret.`;
   const change = useChange("StopReplicationToReplica", { success, errors: "inline" });
-  const promote = useCan("StopReplicationToReplica", name) && (
+  // A standby's secrets all move together, in a failover.
+  const isStandby = useActiveElsewhere() !== undefined;
+  const promote = useCan("StopReplicationToReplica", name) && !isStandby && (
     <Button onClick={toggle}>Promote</Button>
   );
   return (
     <Container header={<Header actions={promote}>Replica</Header>}>
-      This is a read-only replica. Change the secret in its primary region, {primaryRegion}.
+      Its primary region is {primaryRegion}.
       {isOpen && (
         <Dialog
           title="Promote to a standalone secret?"

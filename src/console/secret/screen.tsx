@@ -1,5 +1,7 @@
 // One secret: its value, history and readers, and the rest under one further tab.
 // None needs the value in order to render.
+import { listReplicas } from "../secrets/replica-status.tsx";
+import { ReplicaNotice } from "../ui/replica-notice.tsx";
 import Alert from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
 import Container from "@cloudscape-design/components/container";
@@ -11,7 +13,7 @@ import type { Operation } from "../api.ts";
 import { DeleteDialog, useMayDelete } from "../secrets/bulk.tsx";
 import { RestoreButton } from "../secrets/deleted.tsx";
 import { crumbsAbove, folderOf, folderPath } from "../ui/folders.ts";
-import { KeyField } from "../secrets/key-field.tsx";
+import { KeyField, toKeyId } from "../secrets/key-field.tsx";
 import { usePaged } from "../ui/calls.ts";
 import { useCan, useCanEach } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
@@ -69,6 +71,7 @@ function SecretPage({ name }: { readonly name: string }): ReactNode {
       actions={query.isSuccess && <SecretActions secret={secret} />}
     >
       {secret.deletedDate !== undefined && <DeletionNotice secret={secret} />}
+      <ReplicaNotice secretId={name} />
       {secret.owningService !== undefined && !secret.isLeased && (
         <Alert header={`Managed by ${secret.owningService}`}>
           Only that service can change or delete this secret.
@@ -110,7 +113,7 @@ function SecretTabs({ secret }: SecretProps): ReactNode {
   const isEmpty: Readonly<Record<string, boolean>> = {
     rotation: secret.rotationEnabled === undefined && !can("RotateSecret"),
     replicas:
-      !secret.isReplica && !secret.replicationStatus?.length && !can("ReplicateSecretToRegions"),
+      !secret.isReplica && listReplicas(secret).length === 0 && !can("ReplicateSecretToRegions"),
     tags: !secret.tags?.length && !can("TagResource"),
   };
   const offered = tabs
@@ -172,7 +175,7 @@ function Summary({ secret }: SecretProps): ReactNode {
   );
 }
 
-function DeletionNotice({ secret: { name } }: SecretProps): ReactNode {
+function DeletionNotice({ secret: { name, isReplica } }: SecretProps): ReactNode {
   const enabled = useCan("ListDeletedSecrets") === true;
   const { items } = usePaged(
     "ListDeletedSecrets",
@@ -182,7 +185,11 @@ function DeletionNotice({ secret: { name } }: SecretProps): ReactNode {
   );
   const at = items[0]?.deletionDate;
   return (
-    <Alert type="warning" header="Scheduled for deletion" action={<RestoreButton name={name} />}>
+    <Alert
+      type="warning"
+      header="Scheduled for deletion"
+      action={!isReplica && <RestoreButton name={name} />}
+    >
       It cannot be read or changed until it is restored.{" "}
       {at !== undefined && (
         <>
@@ -201,7 +208,6 @@ function SecretActions({ secret }: SecretProps): ReactNode {
     setOpen(dialog);
   };
   const [mayUpdate, mayDelete] = [useCan("UpdateSecret", name), useMayDelete([name])];
-  const isOurs = !secret.isReplica && (secret.isLeased || secret.owningService === undefined);
   const onDeleted = (): void => {
     markSaved();
     void navigate(folderPath(folderOf(name)));
@@ -209,7 +215,7 @@ function SecretActions({ secret }: SecretProps): ReactNode {
   return (
     <>
       {mayUpdate && isConfigurable && <Button onClick={opener("details")}>Edit details</Button>}
-      {mayDelete && isOurs && <Button onClick={opener("delete")}>Delete</Button>}
+      {mayDelete && isConfigurable && <Button onClick={opener("delete")}>Delete</Button>}
       {open === "details" && <DetailsDialog secret={secret} onClose={opener(undefined)} />}
       {open === "delete" && (
         <DeleteDialog names={[name]} onDone={onDeleted} onDismiss={opener(undefined)} />
@@ -224,7 +230,8 @@ function DetailsDialog({
 }: SecretProps & { readonly onClose: () => void }): ReactNode {
   // Only what was edited is sent, so that a concurrent change of the other field is kept.
   const [description, setDescription] = useState<string>();
-  const [kmsKeyId, setKey] = useState<string>();
+  const [key, setKey] = useState<string>();
+  const kmsKeyId = key && toKeyId(key);
   const success = `Updated ${secret.name}.`;
   const change = useChange("UpdateSecret", { success, onSuccess: onClose, errors: "inline" });
   return (
@@ -241,7 +248,7 @@ function DetailsDialog({
         value={description ?? secret.description ?? ""}
         onChange={setDescription}
       />
-      <KeyField value={kmsKeyId ?? secret.kmsKeyId ?? ""} onChange={setKey} />
+      <KeyField value={key ?? secret.kmsKeyId ?? ""} onChange={setKey} />
     </Dialog>
   );
 }

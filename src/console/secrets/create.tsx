@@ -1,4 +1,5 @@
 // The form for a new secret.
+import { useActiveElsewhere } from "../ui/standby.ts";
 import Button from "@cloudscape-design/components/button";
 import ColumnLayout from "@cloudscape-design/components/column-layout";
 import Container from "@cloudscape-design/components/container";
@@ -15,7 +16,7 @@ import { TextField } from "../ui/fields.tsx";
 import { href, secretPath } from "../ui/links.ts";
 import { Actions, Page } from "../ui/page.tsx";
 import { useDebounced, useParameter } from "../ui/search.ts";
-import { ErrorAlert } from "../ui/states.tsx";
+import { Empty, ErrorAlert } from "../ui/states.tsx";
 import { markSaved, useUnsaved } from "../ui/unsaved.tsx";
 import {
   draftProblem,
@@ -30,7 +31,7 @@ import type { Value } from "../values/reveal.ts";
 import { JsonWarning } from "../values/view.tsx";
 import { DatabaseForm, databaseJson, databaseProblem, emptyDatabase } from "./database-form.tsx";
 import { crumbsAbove, folderPath } from "../ui/folders.ts";
-import { KeyField } from "./key-field.tsx";
+import { KeyField, toKeyId } from "./key-field.tsx";
 
 const kinds = [
   { value: "fields", label: "Key/value", description: "A JSON object" },
@@ -99,7 +100,7 @@ function useSettingsPart(): Part<Settings> {
   const [key, setKey] = useState("");
   const [rows, setRows] = useState<readonly Row[]>([]);
   return {
-    result: { kmsKeyId: key.trim() || undefined, tags: rows.filter((row) => row.key !== "") },
+    result: { kmsKeyId: toKeyId(key) || undefined, tags: rows.filter((row) => row.key !== "") },
     problem: rows.some((_, at) => keyProblem(rows, at)) ? "Correct the tags." : undefined,
     isEdited: key !== "" || rows.length > 0,
     form: (
@@ -125,6 +126,16 @@ function useDenial(name: string, settings: Settings): string | undefined {
 }
 
 export function CreateSecret(): ReactNode {
+  const active = useActiveElsewhere();
+  if (active === undefined) return <SecretForm />;
+  return (
+    <Page title="Create secret" parents={crumbsAbove("")}>
+      <Empty title="This region is a standby">Create secrets in {active}.</Empty>
+    </Page>
+  );
+}
+
+function SecretForm(): ReactNode {
   const navigate = useNavigate();
   const [folder] = useParameter("folder");
   const [name, setName] = useState(folder);

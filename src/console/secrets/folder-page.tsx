@@ -1,4 +1,5 @@
 // A folder's page: its variables, its secrets, its activity and who has access.
+import { useActiveElsewhere } from "../ui/standby.ts";
 import Button from "@cloudscape-design/components/button";
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { lazy, Suspense, useState, type ReactNode } from "react";
@@ -16,7 +17,7 @@ import { PermittedTabs, type Tab } from "../ui/permitted-tabs.tsx";
 import { Empty, Loaded, RequestAccessLink } from "../ui/states.tsx";
 import { hasUnsaved } from "../ui/unsaved.tsx";
 import { useIsUseful } from "../ui/useful.ts";
-import { crumbsAbove, useMayCreateIn } from "../ui/folders.ts";
+import { crumbsAbove, useMayCreate, useMayCreateIn } from "../ui/folders.ts";
 
 const Activity = lazy(async () => ({ default: (await import("../activity/tab.tsx")).ActivityTab }));
 const GrantButton = lazy(async () => ({
@@ -73,7 +74,8 @@ function Folder(props: {
   const { folder, parameters } = props;
   const mayList = useCan("ListSecrets");
   const mayCreate = useMayCreateIn(folder);
-  const mayCreateAnywhere = useCan("CreateSecret", "new-application/dev/NEW_VARIABLE");
+  const mayCreateAnywhere = useMayCreate("new-application/dev/NEW_VARIABLE");
+  const active = useActiveElsewhere();
   // It loads while the permissions are checked.
   usePart(folder === "" || parameters.get("tab") === "secrets" ? "list" : "grid");
   const [alerts, onWarnings] = useWarnings();
@@ -108,6 +110,7 @@ function Folder(props: {
   return (
     <Page
       title={folder || "Secrets"}
+      description={active && `This region is a standby. Make changes in ${active}.`}
       parents={crumbs.slice(0, -1)}
       crumb={crumbs.at(-1)?.text ?? ""}
       actions={actions}

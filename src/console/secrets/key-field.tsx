@@ -10,6 +10,12 @@ interface KeyFieldProps {
   readonly onChange: (value: string) => void;
 }
 
+/** A name that is no ID and no ARN is an alias, so `payments` means `alias/payments`. */
+export function toKeyId(typed: string): string {
+  const name = typed.trim();
+  return /^(?:$|alias\/|arn:|mrk-|[\da-f-]{36}$)/.test(name) ? name : `alias/${name}`;
+}
+
 export function KeyField({ value, onChange }: KeyFieldProps): ReactNode {
   const keys = useCall("ListKeys", {}, { enabled: useCan("ListKeys") === true }).data?.keys ?? [];
   const options = keys

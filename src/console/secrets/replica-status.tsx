@@ -5,6 +5,11 @@ import type { ResponseOf } from "../api.ts";
 
 export type Replica = ResponseOf<"DescribeSecret">["replicationStatus"][number];
 
+/** Returns the replicas that a client has asked for, and those of replication rules. */
+export function listReplicas(secret: Partial<ResponseOf<"DescribeSecret">> = {}): Replica[] {
+  return [...(secret.replicationStatus ?? []), ...(secret.ruleReplicas ?? [])];
+}
+
 export function replicaStatus({ status }: Replica): ReactNode {
   if (status === "InSync") return <StatusIndicator>In sync</StatusIndicator>;
   if (status === "Failed") return <StatusIndicator type="error">Failed</StatusIndicator>;

@@ -11,6 +11,15 @@ const activityMs = 60_000;
 /** Outside any component, because a link can be spent only once. */
 const start = arrive().then(async (arrival) => ({ arrival, session: await loadSession() }));
 
+/** Says why a link has failed in a browser that has a session, and so shows no sign-in page. */
+export async function findLinkFailure(): Promise<string | undefined> {
+  const { arrival, session } = await start;
+  if (session.state !== "signed_in" || !arrival.notice?.startsWith("link_")) return undefined;
+  const isUsed = arrival.notice === "link_invalid";
+  const what = isUsed ? "has expired or was already used" : "could not be checked";
+  return `This link ${what}, so you are still signed in as before.`;
+}
+
 addEventListener("hashchange", () => {
   if (isForSignIn(location.hash)) location.reload();
 });

@@ -47,7 +47,7 @@ export function useChange<Op extends Operation>(
 }
 
 /** A change that takes any number of calls. */
-interface Task extends Omit<Change<Operation>, "run"> {
+export interface Task extends Omit<Change<Operation>, "run"> {
   readonly run: <Result>(calls: () => Promise<Result>) => Promise<Result | undefined>;
 }
 

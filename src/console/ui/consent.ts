@@ -17,7 +17,9 @@ export const noConsent: Consent = {
 };
 
 /** The first page must not wait for the table of hazards. */
-const loadContract = () => import("../../contract/consent.ts");
+export function loadContract(): Promise<typeof contract> {
+  return import("../../contract/consent.ts");
+}
 
 export class WriteCancelled extends Error {
   override readonly name = "WriteCancelled";

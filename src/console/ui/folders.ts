@@ -1,4 +1,5 @@
 // Folders are the prefixes of names that end in a slash.
+import { useActiveElsewhere } from "./standby.ts";
 import { nameProblem } from "../../base/import-plan.ts";
 import { useCan, type Permission } from "./can.ts";
 import { withQuery } from "./links.ts";
@@ -24,5 +25,10 @@ export function crumbsAbove(name: string): Crumb[] {
 /** At the top level: anywhere. In a folder: with a name that no policy is likely to single out. */
 export function useMayCreateIn(folder: string): Permission {
   const name = `${folder}new-secret`;
-  return useCan("CreateSecret", folder === "" || nameProblem(name) ? undefined : name);
+  return useMayCreate(folder === "" || nameProblem(name) ? undefined : name);
+}
+
+export function useMayCreate(name: string | undefined): Permission {
+  const permission = useCan("CreateSecret", name);
+  return useActiveElsewhere() === undefined && permission;
 }

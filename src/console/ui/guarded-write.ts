@@ -13,7 +13,6 @@ import {
   toEquivalentBatch,
 } from "../../features/environments/shared/guarded-writes.ts";
 import type { GuardedMethod, GuardedRequest } from "../../contract/api-client.ts";
-import { toRequestFields } from "../../contract/consent.ts";
 import type { Change } from "../../features/environments/shared/read-definitions.ts";
 import {
   callDryRun,
@@ -23,7 +22,7 @@ import {
   type ResponseOf,
 } from "../api.ts";
 import { codeOf } from "./calls.ts";
-import { askUser, noConsent, sendPastHazards, type Consent } from "./consent.ts";
+import { askUser, loadContract, noConsent, sendPastHazards, type Consent } from "./consent.ts";
 
 export const dryRunTimeoutMs = 10_000;
 
@@ -44,6 +43,7 @@ export async function callWithGuard<Op extends Operation>(
   const changes = toEquivalentBatch(method, request as GuardedRequest<GuardedMethod>);
   const defaults = operation === "ChangeSecrets" && { protectProduction: true };
   const consent = given ?? (await askAboutEffect(changes));
+  const { toRequestFields } = await loadContract();
   return sendPastHazards((accepted) => {
     const checked = { ...defaults, ...request, ...toRequestFields(method, accepted) };
     return consent.withShares(() => callWithoutGuard(operation, checked));

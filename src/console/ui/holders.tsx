@@ -1,4 +1,5 @@
 // People, groups, users and roles: fields that complete their names, and how one is shown.
+import { findByBareName } from "../../features/grants/shared/bare-names.ts";
 import Autosuggest from "@cloudscape-design/components/autosuggest";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import TokenGroup from "@cloudscape-design/components/token-group";
@@ -6,11 +7,11 @@ import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { loadSession, type Session } from "../sign-in/session.ts";
 import { breakable } from "./breakable.tsx";
-import { useCan } from "./can.ts";
+import { can, useCan } from "./can.ts";
 import type { InputProps } from "./form.tsx";
 import { personPath, shownName } from "./links.ts";
 import { PageLink } from "./text.tsx";
-import { useWholeList, type ItemOf, type Listing } from "./whole-list.ts";
+import { readWholeList, useWholeList, type ItemOf, type Listing } from "./whole-list.ts";
 
 interface Suggestion {
   readonly value: string;
@@ -23,10 +24,33 @@ export function useSession(): UseQueryResult<Session> {
   return useQuery({ queryKey: ["session"], queryFn: loadSession });
 }
 
-/** A plain name is a group of the identity provider, and an address is a person. */
+/** Returns the one holder of these kinds that has the name, among those that the user may list. */
+async function findListed(name: string, kinds: RegExp): Promise<string | undefined> {
+  const list = async <Op extends Listing>(operation: Op) =>
+    (await can(operation)) ? (await readWholeList(operation)).items : [];
+  const [people, groups, principals, grants] = await Promise.all([
+    list("ListPeople"),
+    list("ListGroups"),
+    list("ListPrincipals"),
+    list("ListGrants"),
+  ]);
+  const names = [
+    ...people.flatMap((each) => [each.who, ...each.groups]),
+    ...groups.map(({ group }) => group),
+    ...principals.map(({ principal }) => principal),
+    ...grants.map(({ holder }) => holder),
+  ].flatMap((each = "") => (kinds.test(each) ? each : []));
+  const [first, ...others] = findByBareName(name, names);
+  if (others.length > 0) throw new Error(`Write ${[first, ...others].join(" or ")}.`);
+  return first;
+}
+
+/** A name that nobody has yet is a group of the identity provider, and such an address a person. */
 export async function holderNamed(typed: string): Promise<string> {
   const name = typed.trim();
   if (/^(?:\*$|arn:|(?:user|role|group|[^:/]+:(?:person|group))\/)/.test(name)) return name;
+  const listed = await findListed(name, /^(?!readers\/)/);
+  if (listed !== undefined) return listed;
   const { sso = [] } = await loadSession();
   const forms = sso.map(
     ({ provider }) => `${provider}:${name.includes("@") ? "person" : "group"}/${name}`,
@@ -60,21 +84,12 @@ function useSuggestions(): readonly Suggestion[] {
   ];
 }
 
-/**
- * Returns a function that completes an address or a bare name, as the command line does, for a
- * field that asks about a person, a user or a role.
- */
-export function useWhoNamed(): (typed: string) => Promise<string> {
-  const listed = useWhoSuggestions().map(({ value }) => value);
-  return async (typed) => {
-    const name = typed.trim();
-    if (name.includes("/") || name.startsWith("arn:")) return name;
-    const isAddress = name.includes("@");
-    const fold = (text: string): string => (isAddress ? text.toLowerCase() : text);
-    const matches = listed.filter((each) => fold(each.slice(each.indexOf("/") + 1)) === fold(name));
-    if (matches.length > 1) throw new Error(`Write ${matches.join(" or ")}.`);
-    return matches[0] ?? (isAddress ? await holderNamed(name) : `user/${name}`);
-  };
+/** Completes a name in a field that asks about a person, a user or a role. */
+export async function whoNamed(typed: string): Promise<string> {
+  const name = typed.trim();
+  if (name.includes("/") || name.startsWith("arn:")) return name;
+  const listed = await findListed(name, /^(?:user|role|[^:/]+:person)\//);
+  return listed ?? (name.includes("@") ? await holderNamed(name) : `user/${name}`);
 }
 
 function useWhoSuggestions(): readonly Suggestion[] {

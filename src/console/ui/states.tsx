@@ -90,6 +90,16 @@ export function WhyLink({ decisionId, color = "normal", children = why }: WhyLin
   );
 }
 
+function KeyLink({ keyId, color }: { keyId: string; color: "normal" | "inverted" }): ReactNode {
+  return (
+    useCan("DescribeKey", keyId) && (
+      <Link variant="primary" color={color} href={href(`/keys/${keyId}`)}>
+        Open the key
+      </Link>
+    )
+  );
+}
+
 const titles: Readonly<Record<string, string>> = {
   access_denied: "Access denied",
   no_leader: "The region has no leader",
@@ -110,7 +120,7 @@ interface ErrorDetailsProps {
 
 /** The message and the request ID. A denial has the link to its explanation in place of the ID. */
 export function ErrorDetails({ error, color = "normal" }: ErrorDetailsProps): ReactNode {
-  const { decisionId, requestId, denial }: Partial<ApiError> =
+  const { decisionId, requestId, denial, keyId }: Partial<ApiError> =
     error instanceof ApiError ? error : {};
   const message = error instanceof Error ? error.message : String(error);
   const { remedy, details = message } = splitDenial(codeOf(error) ?? "", message, denial) ?? {};
@@ -122,6 +132,7 @@ export function ErrorDetails({ error, color = "normal" }: ErrorDetailsProps): Re
         </Box>
       )}
       {details} {decisionId !== undefined && <WhyLink decisionId={decisionId} color={color} />}
+      {keyId !== undefined && <KeyLink keyId={keyId} color={color} />}
       {requestId !== undefined && decisionId === undefined && (
         <Box fontSize="body-s" color="inherit" variant="span" display="block">
           Request {requestId}
@@ -158,9 +169,13 @@ interface LoadedProps<Result> {
   readonly children: (result: Result) => ReactNode;
 }
 
-/** When a refetch fails, the last result stays below the error, and with it any unsaved edits. */
+/**
+ * When a refetch fails, the last result stays below the error, and with it any unsaved edits. But a
+ * result that the server now denies does not stay.
+ */
 export function Loaded<Result>({ query, children }: LoadedProps<Result>): ReactNode {
   const alert = <ErrorAlert error={query.error} onRetry={() => void query.refetch()} />;
+  if (codeOf(query.error) === "access_denied") return alert;
   if (query.data === undefined) return query.isError ? alert : <Loading />;
   return (
     <>

@@ -46,24 +46,27 @@ export function useWholeList<Op extends Listing>(
     request: filter,
   }: CallOptions & { readonly request?: RequestOf<Op> } = {},
 ): UseQueryResult<WholeList<ItemOf<Op>>> {
-  const [list, next, field] = listings[operation];
   return useQuery({
     queryKey: [operation, "whole", filter],
     enabled,
     refetchInterval: refetchMs ?? false,
-    queryFn: async ({ signal }) => {
-      const items: ItemOf<Op>[] = [];
-      let token: unknown;
-      for (let page = 0; page === 0 || (token !== undefined && page < maxPages); page += 1) {
-        const request = { ...filter, [field]: token } as RequestOf<Op>;
-        const response = (await read(operation, request, signal)) as unknown as Record<
-          string,
-          unknown
-        >;
-        items.push(...(response[list] as ItemOf<Op>[]));
-        token = response[next];
-      }
-      return { items, isTruncated: token !== undefined };
-    },
+    queryFn: ({ signal }) => readWholeList(operation, filter, signal),
   });
+}
+
+export async function readWholeList<Op extends Listing>(
+  operation: Op,
+  filter?: RequestOf<Op>,
+  signal?: AbortSignal,
+): Promise<WholeList<ItemOf<Op>>> {
+  const [list, next, field] = listings[operation];
+  const items: ItemOf<Op>[] = [];
+  let token: unknown;
+  for (let page = 0; page === 0 || (token !== undefined && page < maxPages); page += 1) {
+    const request = { ...filter, [field]: token } as RequestOf<Op>;
+    const response = (await read(operation, request, signal)) as unknown as Record<string, unknown>;
+    items.push(...(response[list] as ItemOf<Op>[]));
+    token = response[next];
+  }
+  return { items, isTruncated: token !== undefined };
 }

@@ -125,6 +125,9 @@ export function requestCommand(level: string, folder: string): string {
 const noSuchEntity: ErrorStatus = ["NOT_FOUND", "NoSuchEntityException"];
 const deleteConflict: ErrorStatus = ["FAILED_PRECONDITION", "DeleteConflictException"];
 
+export const ownOffboarding =
+  "You cannot offboard yourself, because you could not finish the work. Ask another administrator.";
+
 export const accessErrors = {
   missing_authentication: error<Decided>(
     ["UNAUTHENTICATED", "MissingAuthenticationTokenException"],
@@ -155,6 +158,7 @@ export const accessErrors = {
         : `${invalid} ${explainBinding(binding)} Ask an administrator to bind it to exactly one enabled principal, or to none.`;
     },
   ),
+  own_offboarding: error(["INVALID_ARGUMENT", "ValidationException"], ownOffboarding),
   credentials_expired: error<Decided>(
     ["UNAUTHENTICATED", "ExpiredTokenException"],
     "The security token included in the request is expired",

@@ -22,6 +22,8 @@ type GrpcStatusName =
 export interface ErrorRow<Details> {
   readonly status: ErrorStatus;
   readonly message: (details: Details) => string;
+  /** AWS clients get this instead, if the message can say more than AWS's. */
+  readonly awsMessage?: string;
 }
 
 /** `Details` never hold plaintext or key material. */

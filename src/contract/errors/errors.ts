@@ -93,6 +93,11 @@ export function describeRefusal({ code, facts }: Refusal): string {
   return secretName === undefined ? message : secretLabel(secretName) + message;
 }
 
+/** Returns the message that AWS has for this error. */
+export function describeForAws(refusal: Refusal): string {
+  return errorTable[refusal.code].awsMessage ?? describeRefusal(refusal);
+}
+
 /** Adds to an error the name of the secret whose change failed in a batch. */
 export function aboutSecret({ code, facts }: Refusal, secretName: string): Refusal {
   const named: object = { ...facts, secretName };

@@ -1,4 +1,5 @@
 // Errors of KMS keys. Operations on keys use the exception names of AWS KMS.
+import type { ErrorRow } from "./error-row.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 import { accessDenied, error, limitExceeded, type ErrorStatus } from "./error-row.ts";
 
@@ -16,6 +17,24 @@ const keyStates = {
 
 const invalidKey: ErrorStatus = ["NOT_FOUND", "InvalidParameterException"];
 const invalidKeyState: ErrorStatus = ["FAILED_PRECONDITION", "KMSInvalidStateException"];
+
+/** Names a key that exists, but is not enabled. `key` is its alias, or else its ID. */
+export interface UnusableKey {
+  readonly keyId?: string;
+  readonly key?: string;
+  readonly state?: "disabled" | "scheduled for deletion";
+}
+
+function keyFailure(awsType: string, awsMessage: string): ErrorRow<UnusableKey> {
+  const describe = ({ key, state }: UnusableKey): string => {
+    if (key === undefined) return awsMessage;
+    const enable = quotedCommand("key enable", key);
+    const remedy =
+      state === "disabled" ? enable : `${quotedCommand("key restore", key)} and ${enable}`;
+    return `The secret's key ${key} is ${state}. To use it again, an administrator runs ${remedy}.`;
+  };
+  return { ...error(["FAILED_PRECONDITION", awsType], describe), awsMessage };
+}
 
 export const keyErrors = {
   kms_key_not_found: error<{ keyId: string }>(
@@ -85,13 +104,13 @@ export const keyErrors = {
     accessDenied,
     "Access to KMS is not allowed",
   ),
-  encryption_failed: error(
-    ["FAILED_PRECONDITION", "EncryptionFailure"],
+  encryption_failed: keyFailure(
+    "EncryptionFailure",
     "Secrets Manager can't encrypt the protected secret text using the provided KMS key. Check that " +
       "the KMS key is available, enabled, and not in an invalid state.",
   ),
-  decryption_failed: error(
-    ["FAILED_PRECONDITION", "DecryptionFailure"],
+  decryption_failed: keyFailure(
+    "DecryptionFailure",
     "Secrets Manager can't decrypt the protected secret text using the provided KMS key.",
   ),
   /** `destroyable`: the ID of a key that gets room again if its retired versions are destroyed. */

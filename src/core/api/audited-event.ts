@@ -233,11 +233,13 @@ interface Reply {
   readonly tokenId?: string | undefined;
   readonly identityId?: string | undefined;
   /** An access request. */
-  readonly request?: { readonly id?: string | undefined } | undefined;
+  readonly request?: AccessRequest | undefined;
   readonly proposal?: object | undefined;
   readonly keyMetadata?: { readonly keyId?: string | undefined } | undefined;
   readonly errors?: readonly BatchError[] | undefined;
 }
+
+type AccessRequest = NonNullable<ResponseOf<"RequestAccess">["request"]>;
 
 interface BatchError {
   readonly secretId?: string | undefined;
@@ -414,17 +416,23 @@ export function reportOf({ readOnly, subject }: AuditedRequest, response: Reply)
 function responseElementsOf(response: Reply): RequestOutcome["responseElements"] {
   const { arn, name, versionId, deletionDate, keyMetadata, keyId = keyMetadata?.keyId } = response;
   const { accessKeyId, tokenId, identityId } = response;
-  const date = deletionDate === undefined ? undefined : new Date(deletionDate).toISOString();
+  const { id: accessRequestId, requester, level, prefix, expiresDate } = response.request ?? {};
+  const toText = (date: number | undefined) => date && new Date(date).toISOString();
   const fields = {
     arn,
     name,
     versionId,
     keyId,
-    deletionDate: date,
+    deletionDate: toText(deletionDate),
     accessKeyId,
     tokenId,
     identityId,
-    accessRequestId: response.request?.id,
+    accessRequestId,
+    // A decision names only the request's ID, but an auditor asks who got what.
+    holder: requester,
+    level,
+    prefix,
+    expiresDate: toText(expiresDate),
   };
   const isEmpty = Object.values(fields).every((member) => member === undefined);
   return isEmpty ? undefined : fields;

@@ -23,7 +23,15 @@ const plainParameters = [
   ...["recoveryWindowInDays", "forceDeleteWithoutRecovery", "proposalId", "leaseId"],
   ...["holder", "level", "durationSeconds", "forHistory"],
 ];
-const plainResponse = ["versionId", "deletionDate", "tokenId", "accessRequestId"];
+const plainResponse = [
+  "versionId",
+  "deletionDate",
+  "tokenId",
+  "accessRequestId",
+  "holder",
+  "level",
+  "expiresDate",
+];
 const plainData = [
   ...["versionId", "decisionId", "accessRequestId", "proposalId", "proposedBy", "proposedByName"],
   ...["replayed", "supersedes", "isProtectionUnchecked", "overrideReason", "leaseId"],
@@ -39,7 +47,9 @@ export function reduceToOwned(event: AuditEvent, ownedSince: OwnedSince): AuditE
   const resources = event.resources?.filter(
     ({ type, ARN }) => type === "AWS::SecretsManager::Secret" && isOwned(ARN),
   );
-  if (Object.keys({ ...named, ...reported }).length === 0 && !resources?.length) return undefined;
+  const decided = pickOwned(responseElements, ["prefix"], isOwned);
+  const isConcerned = Object.keys({ ...named, ...reported, ...decided }).length > 0;
+  if (!isConcerned && !resources?.length) return undefined;
   return {
     eventTime: event.eventTime,
     eventSource: event.eventSource,
@@ -55,7 +65,7 @@ export function reduceToOwned(event: AuditEvent, ownedSince: OwnedSince): AuditE
       ...pick(requestParameters, plainParameters),
     },
     responseElements: responseElements && {
-      ...pickOwned(responseElements, ["arn", "name"], isOwned),
+      ...pickOwned(responseElements, ["arn", "name", "prefix"], isOwned),
       ...pick(responseElements, plainResponse),
     },
     additionalEventData: {

@@ -1,5 +1,6 @@
 // Offboard and Reinstate. Offboarding only revokes, so it is safe to repeat, and a region that is
 // cut off from the source of its identities may do it too.
+import { refuseCall } from "../../contract/errors/errors.ts";
 import { prefixText } from "../../core/access/grant-scope.ts";
 import { foldedAddress, personId, displayName } from "../../core/access/principal.ts";
 import type { AccessRequest, Sync } from "../../generated/record-types.ts";
@@ -170,9 +171,7 @@ function requireOther({ caller }: AuthorizedCall, who: Who): void {
   if (who.entity.kind === "role") {
     throw invalid("who", 'be a user or a person; for a role, use a dry run and "role disable"');
   }
-  if (isBehind(who, caller.principal)) {
-    throw invalid("who", "not be the caller, who could not finish the offboarding");
-  }
+  if (isBehind(who, caller.principal)) throw refuseCall("own_offboarding", {});
 }
 
 function acknowledge(

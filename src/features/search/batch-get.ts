@@ -1,6 +1,6 @@
 // BatchGetSecretValue: the current values of up to twenty secrets, selected by ID or by filter. An
 // error about one secret is returned in the response, alongside the values of the others.
-import { describeRefusal, refuseCall, RefusedError } from "../../contract/errors/errors.ts";
+import { describeForAws, refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { findSecret, lookUpSecret } from "../../core/services/secrets/find-secret.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
@@ -155,7 +155,7 @@ async function read(call: OperationCall, { secretId, find }: SelectedItem): Prom
     const errorCode = errorCodes.get(refusal.code);
     // An error that is not specific to this secret fails the whole call.
     if (errorCode === undefined) throw error;
-    return { errors: [{ secretId, errorCode, message: describeRefusal(refusal) }] };
+    return { errors: [{ secretId, errorCode, message: describeForAws(refusal) }] };
   }
 }
 

@@ -85,6 +85,17 @@ describe("without an administrator", () => {
     );
   });
 
+  it("a script stores no credential as a variable's name, and does not repeat it", async () => {
+    const pasted = "dGhpcy1pcy1hLXNlY3JldC10b2tlbjE";
+    const { exitCode, stderr } = await run(lead, `set -e APP/dev/ ${pasted}= --yes`);
+    assert.match(stderr, /The name that begins with dGhp looks like a credential/);
+    assert.deepEqual([exitCode, stderr.includes(pasted)], [1, false]);
+
+    const usual =
+      "s3SecretAccessKeyId=a OAUTH2CLIENTSECRET=b Logging__MicrosoftAspNetCoreHosting=c";
+    assert.equal((await run(lead, `set -e APP/dev/ ${usual} --dry-run`)).exitCode, 0);
+  });
+
   it("a script splits a plan at tabs", async () => {
     const { stdout } = await run(lead, "set -e APP/dev/ KEY=five PORT=80 --dry-run -o text");
     assert.equal(stdout, "update\tKEY\tsecret\ncreate\tPORT\tsetting\n");

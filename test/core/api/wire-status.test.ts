@@ -9,6 +9,7 @@ type Code = keyof typeof wireStatus;
 /** What AWS calls each refusal, and the status it comes with where that is not 400. */
 const awsTypes: Record<Code, string | readonly [string, number]> = {
   validation_failed: "ValidationException",
+  own_offboarding: "ValidationException",
   invalid_name: "ValidationException",
   client_request_token_missing: "InvalidRequestException",
   value_missing: "InvalidRequestException",

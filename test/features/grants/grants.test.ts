@@ -292,7 +292,7 @@ describe("a list of one's own secrets", () => {
       notices.push([page.isPartial, page.requestablePrefix].join());
     }
 
-    assert.deepEqual(notices, [",", "true,", "true,", "true,shop/prod/"]);
+    assert.deepEqual(notices, [",", "true,", "true,", "true,shop/prod/pci/"]);
     assert.equal((await t.node.call("ListFolder", {})).isPartial, undefined);
   });
 

@@ -118,7 +118,7 @@ describe("offboarding", () => {
     const self = await node.user("self");
     await allow("user/self", "*");
 
-    await assert.rejects(self.offboard({ who: "user/self" }), /not be the caller/);
+    await assert.rejects(self.offboard({ who: "user/self" }), /cannot offboard yourself/);
 
     assert.equal((await self.getSecretValue({ secretId })).secretString, "value");
   });

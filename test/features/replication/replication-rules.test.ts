@@ -122,7 +122,12 @@ describe("a secret that has a replica only by a rule", () => {
     await america.call("RemoveRegionsFromReplication", { secretId, removeReplicaRegions: [to] });
     await regions.settle();
 
-    assert.deepEqual(await america.call("DescribeSecret", { secretId }), before);
+    const { ruleReplicas, ...described } = await america.call("DescribeSecret", { secretId });
+    assert.deepEqual(described, before);
+    assert.deepEqual(
+      ruleReplicas?.map((it) => [it.region, it.status]),
+      [[to, "InSync"]],
+    );
     assert.deepEqual(await regions.replicas(), [secretId]);
   });
 

@@ -172,5 +172,7 @@ export function requestableFolder(
   const { prefix, rules } = rulesFor(records, name, level);
   if (rules.length === 0 || requesterName(principal) === undefined) return undefined;
   const ids = holderIdsOf(records, principal);
-  return rules.some(({ requesters }) => isAmong(requesters, ids)) ? prefixText(prefix) : undefined;
+  if (!rules.some(({ requesters }) => isAmong(requesters, ids))) return undefined;
+  // A rule on `shop/` also lets a person request only `shop/prod/`, if that is what they lack.
+  return name.endsWith("/") ? name : prefixText(prefix);
 }

@@ -1,6 +1,7 @@
 // Looks up key material for encryption and decryption. Only the key's state is checked:
 // key-of-secret.ts authorizes callers first, and replication has no caller.
 import { refuseCall } from "../../../contract/errors/errors.ts";
+import type { UnusableKey } from "../../../contract/errors/keys.ts";
 import type { SealedMaterial } from "../../crypto/key-material.ts";
 import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
 import { keyRefOf } from "../../crypto/sealed-blob.ts";
@@ -47,9 +48,15 @@ export function decryptingMaterial(
   const key = keyWithId(search, keyIdOf(keyRef));
   const material = key && materialWithRef(key, keyRef);
   if (key === undefined || material === undefined || !mayDo(key, "use")) {
-    throw refuseCall("decryption_failed", {});
+    throw refuseCall("decryption_failed", describeUnusable(key));
   }
   return material;
+}
+
+function describeUnusable(key: Key | undefined): UnusableKey {
+  if (key === undefined || key.state === "Destroyed" || mayDo(key, "use")) return {};
+  const state = key.state === "Disabled" ? "disabled" : "scheduled for deletion";
+  return { keyId: key.id, key: key.aliases[0] ?? key.id, state };
 }
 
 /** The key version that `keyRef` names; undefined if it was destroyed. */
@@ -61,7 +68,9 @@ export function materialWithRef(key: Key, keyRef: string): SealedMaterial | unde
 /** Throws `encryption_failed`. */
 export function newestMaterial(key: Key): SealedMaterial {
   const newest = newestVersion(key);
-  if (newest === undefined || !mayDo(key, "use")) throw refuseCall("encryption_failed", {});
+  if (newest === undefined || !mayDo(key, "use")) {
+    throw refuseCall("encryption_failed", describeUnusable(key));
+  }
   return { keyId: key.id, version: newest.version, sealedMaterial: newest.sealedMaterial };
 }
 

@@ -7,7 +7,7 @@ import { defaultPasswordRequest, randomPassword } from "../../secrets/queries/ra
 import { isMet, own } from "../requirements.ts";
 import { lookUpSecret, resourceNamed } from "./find-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
-import { replicationView } from "./replication.ts";
+import { describeRuleReplicas, replicationView } from "./replication.ts";
 import { describedMembers, stagesByVersion } from "./secret-view.ts";
 import { assert } from "../../../base/assert.ts";
 import type { Plaintext } from "../../../base/plaintext.ts";
@@ -69,6 +69,7 @@ export const describeSecret: Handler<"DescribeSecret"> = async (call, request) =
     ...describedMembers(description),
     versionIdsToStages: stagesByVersion(description),
     ...replicationView(secret),
+    ...describeRuleReplicas(secret),
   };
 };
 

@@ -5,6 +5,7 @@ import { textOf } from "../../../base/bytes.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import {
+  copyRegions,
   firstPlacement,
   grown,
   homeRegionOf,
@@ -204,10 +205,20 @@ export function replicationView(
   return { primaryRegion, replicationStatus: replicationStatus(secret) };
 }
 
-function replicationStatus(secret: SecretRecord): ReplicationStatus {
+/** AWS clients do not notice these replicas. */
+export function describeRuleReplicas(secret: SecretRecord): { ruleReplicas?: ReplicationStatus } {
+  const copies = copyRegions(secret).filter(({ region }) => isLinkedByRule(secret, region));
+  if (copies.length === 0 || isReplica(secret)) return {};
+  return { ruleReplicas: replicationStatus(secret, copies) };
+}
+
+function replicationStatus(
+  secret: SecretRecord,
+  copies = explicitCopies(secret),
+): ReplicationStatus {
   const { placement } = secret;
   if (placement === undefined) return [];
-  return explicitCopies(secret).map((copy) => ({
+  return copies.map((copy) => ({
     region: copy.region,
     kmsKeyId: copy.kmsKeyId ?? defaultKeyAlias,
     ...statusOf(copy, placement),

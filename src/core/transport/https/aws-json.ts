@@ -9,7 +9,7 @@ import { malformedHead } from "../../api/auth/sigv4.ts";
 import type { ApiErrors, ApiRequest } from "../../api/api-request.ts";
 import { internalError, wireStatus, type WireStatus } from "../../api/wire-status.ts";
 import { decodeRequest, responseText } from "../../../contract/codec.ts";
-import { describeRefusal, refuseCall, type Refusal } from "../../../contract/errors/errors.ts";
+import { describeForAws, refuseCall, type Refusal } from "../../../contract/errors/errors.ts";
 import { secretOperationNamed, type PublicOperationName } from "../../../contract/operations.ts";
 
 export interface DecodedCall {
@@ -79,7 +79,7 @@ export const internalErrorMessage = "An error occurred on the server side.";
 
 export function errorResponse(refusal: Refusal | undefined): AwsResponse {
   if (refusal === undefined) return jsonError(internalError, internalErrorMessage);
-  return jsonError(wireStatus[refusal.code], describeRefusal(refusal));
+  return jsonError(wireStatus[refusal.code], describeForAws(refusal));
 }
 
 export function unroutedResponse(http: 404 | 417, message: string): AwsResponse {

@@ -67,6 +67,8 @@ export interface Report {
   /** Counts the findings, and lists as gaps whatever could not be checked or done. */
   readonly verdict: Verdict;
   readonly checklist?: Checklist;
+  /** An offboarding has found no trace of the name, which is probably mistyped. */
+  readonly isOfNobody?: boolean;
 }
 
 export interface RegionActivity extends Activity {

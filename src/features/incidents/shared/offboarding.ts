@@ -76,9 +76,8 @@ export async function offboard(
   const { dryRun } = options;
   const acceptance = new Acceptance(options.accept);
   const { found, activities } = await revokeAndReadAudit(inquiry, who, acceptance, options);
-  if (!found.isKnown && activities.length === 0) {
-    inquiry.problems.add(describeUnknownName(who, found, options));
-  }
+  const isOfNobody = !found.isKnown && activities.length === 0;
+  if (isOfNobody) inquiry.problems.add(describeUnknownName(who, found, options));
   for (const region of inquiry.leftOut) inquiry.problems.add(`${region} was left out.`);
   await recordAcceptances(inquiry, who, acceptance.names);
 
@@ -135,7 +134,7 @@ export async function offboard(
     ownedFolders: revoked.flatMap(({ Name }) => /^own (\S+)/.exec(String(Name))?.[1] ?? []),
     hasUnappliedProposals: [...known.compared].some(isUnappliedProposal),
   };
-  return { ...report, checklist };
+  return { ...report, checklist, isOfNobody };
 }
 
 /**

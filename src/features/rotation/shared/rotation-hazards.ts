@@ -1,4 +1,5 @@
 // Finds the hazards of a rotation on demand, for the command line and the console.
+import type { RotationSummary } from "../../../generated/public-contract.ts";
 import { hazard, type Hazard } from "../../../contract/hazards.ts";
 import type { RotationFinding } from "../../../generated/public-contract.ts";
 import { isOpenObjection } from "./objections.ts";
@@ -34,4 +35,12 @@ export function describeUnchecked(secret: string, reason: string, start: Start):
 export function concerns({ objection }: RotationFinding, start: Start): boolean {
   if (start === "later") return objection?.isAdvisory === true;
   return start === "now" || objection?.code !== "taken_back";
+}
+
+/**
+ * Storing the database's password, as a failed run advises, abandons that run. Nothing is then left
+ * to resume, so a retry starts a new rotation.
+ */
+export function isOvertaken({ state, problem }: RotationSummary = {}): boolean {
+  return state === "abandoned" && problem !== undefined;
 }

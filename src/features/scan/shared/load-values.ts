@@ -197,6 +197,9 @@ export class ValueLoader {
       const stored = { name: secret, mark: this.#marks.get(secretId), value: value.secretString };
       this.#values.add({ secret, label }, value, sensitivityOf(markFor(stored)));
       this.#read.add(secret);
+      if (label === "AWSPREVIOUS") {
+        this.#gap("skipped", secret, "any value before the previous one");
+      }
       this.#noteReferences(secret, value.secretString);
     } catch (error) {
       const code = this.#deps.codeOf(error);

@@ -60,6 +60,7 @@ export interface ErrorBody {
   readonly requestId: string;
   readonly decisionId: string | undefined;
   readonly denial: Denial | undefined;
+  readonly keyId: string | undefined;
   /** This is the environment that the error `environment_protected` names. */
   readonly environment: string | undefined;
   readonly status: number;
@@ -91,6 +92,10 @@ export function errorBody(request: ApiRequest, error: unknown): ErrorBody {
     requestId: request.requestId,
     decisionId: decisionIn(refused) ?? request.denials?.at(-1),
     denial: refused?.refusal.code === "access_denied" ? refused.refusal.facts : undefined,
+    keyId:
+      refused?.refusal.code === "decryption_failed" || refused?.refusal.code === "encryption_failed"
+        ? refused.refusal.facts.keyId
+        : undefined,
     environment:
       refused?.refusal.code === "environment_protected"
         ? refused.refusal.facts.environment
