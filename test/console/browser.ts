@@ -283,7 +283,7 @@ export class Harness {
 }
 
 /** The headless shell comes first: without the browser's own UI, it needs far less CPU time. */
-function chromiumPlaces(): readonly string[] {
+export function chromiumPlaces(): readonly string[] {
   const chosen = process.env["HOLDFAST_CHROMIUM"];
   const folders = (process.env["PATH"] ?? "").split(delimiter);
   const onPath = ["chromium-headless-shell", "chromium", "chromium-browser"].flatMap((name) =>

@@ -180,7 +180,7 @@ describeConsole("the grid of defined environments", (harness) => {
     });
   });
 
-  it("says how to rename a variable that a hidden preview overrides", async () => {
+  it("renames a variable also in a hidden preview that overrides it", async () => {
     const path = await application("hide", {
       "hide/dev/OLD": "a",
       "hide/dev/LINK": "{{holdfast:./OLD}}",
@@ -193,8 +193,10 @@ describeConsole("the grid of defined environments", (harness) => {
     await submitDialog(page, ["Rename"], { Name: "NEW" });
     await rowOf(page, "NEW").waitFor();
     await review(page);
+    await save(page, 3);
 
-    await shown(dialogOf(page), "show the column of hide/previews/1/");
+    const variables = await storedValue(harness, "hide/previews/1/");
+    assert.equal(variables, '{"LINK":"b","NEW":"b"}');
   });
 
   it("renames with the key, tags and note, and not past a resource policy", async () => {

@@ -100,6 +100,7 @@ describeConsole("the console of a limited user", (harness) => {
       await harness.url("/compare?prefix=team/dev&prefix=team/staging&prefix=team/prod"),
     );
     await button(page, "Read and compare values").click();
+    await button(page, "Read team/staging/B").click();
     await button(page, "Edit team/dev/B").waitFor();
     assert.equal(await page.getByRole("button", { name: /^Edit team\/prod/ }).count(), 0);
 

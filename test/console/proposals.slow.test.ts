@@ -116,9 +116,9 @@ describeConsole(
       await dialogOf(dana).getByLabel("Reason").fill("Send receipts");
       await button(dialogOf(dana), "Propose 1 change").click({ trial: true });
       harness.expectErrors(/ERR_FAILED/);
-      // The server stores it, and its response is lost.
+      // The server stores it, and the response to each attempt is lost.
       await dana.route("**/CreateProposal", (route) => route.fetch().then(() => route.abort()), {
-        times: 1,
+        times: 3,
       });
       await button(dialogOf(dana), "Propose 1 change").click();
       await shown(dialogOf(dana), "The server cannot be reached");

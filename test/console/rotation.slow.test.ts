@@ -169,7 +169,7 @@ describeConsole(
         await sql("postgres", "root", `ALTER ROLE rotated PASSWORD '${changed}'`);
         const page = await harness.open(`/rotation/secret/${secretId}`);
         await submitDialog(page, ["Rotate now"]);
-        await shown(page, "Put its current password into the secret");
+        await shown(newestRun(page), "Put its current password into the secret");
         const { secretString = "" } = await harness.client.getSecretValue({ secretId });
         const stored = JSON.stringify({ ...JSON.parse(secretString), password: changed });
         await harness.client.putSecretValue({ secretId, secretString: stored });

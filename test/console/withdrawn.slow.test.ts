@@ -56,7 +56,7 @@ describeConsole("a page whose access ends", (harness) => {
   it("keeps only the verdicts of a comparison, and reveals only what it may read then", async () => {
     const page = await openAs("compares");
     await button(page, "Read and compare values").click();
-    const verdicts = { KEY: "Differs", SAME: "Same", db: "Differs" };
+    const verdicts = { KEY: "Differs", SAME: "Same", db: "Differs", DB_PASSWORD: "Differs" };
     for (const [name, text] of Object.entries(verdicts)) await shown(rowOf(page, name), text);
     await button(page, "Reveal values").waitFor();
     assert.doesNotMatch(await dumpHeap(page), /canary-(?:of|one|two)/);

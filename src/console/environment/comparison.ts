@@ -1,22 +1,22 @@
 // Finds the verdicts of a comparison, which the grid keeps in place of the values.
 import { isUncompared, rowsOf, type Row } from "./rows.ts";
-import type { Judgements, Side, State, Verdict } from "./sheet.ts";
+import type { Judgement, Judgements, Side, State } from "./sheet.ts";
 
 /** `state` has every value that the user may read. */
 export function judgeRows(state: State): Judgements {
-  const judged = new Map<string, { verdict: Verdict; sources: readonly string[] }>();
+  const judged = new Map<string, Judgement>();
   const bySecret = new Map<string, Row[]>();
-  const note = (id: string, rows: readonly Row[], name: string): void => {
+  const note = (id: string, rows: readonly Row[], name: string, more = {}): void => {
     const verdicts = rows.map((row) => (isUncompared(row) ? undefined : row.verdict));
     const verdict = (["Differs", "Missing", undefined, "Same"] as const).find((each) =>
       verdicts.includes(each),
     );
     const names = [name, ...rows.map((row) => row.name)];
     const sources = state.sides.flatMap((side) => names.flatMap((it) => listSources(side, it)));
-    if (verdict !== undefined) judged.set(id, { verdict, sources });
+    if (verdict !== undefined) judged.set(id, { name, verdict, sources, ...more });
   };
   for (const row of rowsOf(state, "").filter(({ isVariable }) => isVariable)) {
-    note(row.id, [row], row.name);
+    note(row.id, [row], row.name, { origins: row.cells.map(({ secretName }) => secretName) });
     const origins = state.sides.flatMap(({ variables }) => variables.get(row.name) ?? []);
     for (const suffix of new Set(origins.map((it) => it.secret.name.slice(it.prefix.length)))) {
       bySecret.set(suffix, [...(bySecret.get(suffix) ?? []), row]);

@@ -9,12 +9,12 @@ import { useSearchParams } from "react-router";
 import { useProposals } from "./proposed.tsx";
 import { useSyncs } from "../syncs/list.ts";
 import { folderPath } from "../ui/folders.ts";
-import { useCall } from "../ui/calls.ts";
+import { codeOf, useCall } from "../ui/calls.ts";
 import { TextInput } from "../ui/fields.tsx";
 import { withQuery } from "../ui/links.ts";
 import { PageLink, Secondary } from "../ui/text.tsx";
 import { Empty, ErrorAlert, Loaded } from "../ui/states.tsx";
-import { useUnsaved } from "../ui/unsaved.tsx";
+import { hasUnsaved, useUnsaved } from "../ui/unsaved.tsx";
 import { useAutoHide } from "../values/reveal.ts";
 import { Changes, type Stage } from "./changes.tsx";
 import { layoutOf } from "./columns.ts";
@@ -55,6 +55,10 @@ export function Grid({ folder, prefixes, list }: GridProps): ReactNode {
   useLayoutEffect(() => {
     if (columns !== undefined) sheet.show(columns);
   }, [sheet, columns]);
+  const isDenied = codeOf(query.error) === "access_denied";
+  useLayoutEffect(() => {
+    if (isDenied) sheet.forget();
+  }, [sheet, isDenied]);
   const onColumns = (wanted: readonly string[]): void => {
     sheet.prefixes = wanted;
     void query.refetch();
@@ -65,7 +69,7 @@ export function Grid({ folder, prefixes, list }: GridProps): ReactNode {
     if (layout && "columns" in layout) sheet.show(layout.columns);
   };
   return (
-    <Loaded query={query}>
+    <Loaded query={query} hasEdits={hasUnsaved()}>
       {(layout) => (
         <SpaceBetween size="s">
           {"instead" in layout && layout.instead === "too large" && (

@@ -160,7 +160,7 @@ export function rowsOf(state: State, region: string, proposals: readonly Proposa
       verdict: verdictOf(cells.filter(isCompared), []),
     };
   });
-  const keyed = [...variableRows, ...secretRows].map(
+  const keyed = [...variableRows, ...secretRows, ...listUnopened(state, names)].map(
     (row) => [row.name.toUpperCase(), withJudgement(row, state)] as const,
   );
   return keyed
@@ -168,8 +168,21 @@ export function rowsOf(state: State, region: string, proposals: readonly Proposa
     .map(([, row]) => row);
 }
 
-function withJudgement(row: Row, { verdicts }: State): Row {
-  const verdict = verdicts.get(row.id);
+/** A comparison has seen the variables inside JSON secrets, whose values the page has not kept. */
+function listUnopened({ judgements, sides }: State, shown: ReadonlySet<string>): Row[] {
+  return [...judgements].flatMap(([id, { name, verdict, origins }]) => {
+    if (origins === undefined || shown.has(name)) return [];
+    const cells = sides.map((side, at): Cell => {
+      const secretName = origins[at];
+      const closed = { state: "closed", secretName, mayRead: true } as const;
+      return { ...blank(side, name), ...(secretName !== undefined && closed) };
+    });
+    return { id, name, isVariable: false, cells, verdict };
+  });
+}
+
+function withJudgement(row: Row, { judgements }: State): Row {
+  const verdict = judgements.get(row.id)?.verdict;
   const isOpen = row.cells.some(({ staged, state }) => staged !== undefined || state === "other");
   return verdict === undefined || isOpen ? row : { ...row, verdict, isJudged: true };
 }

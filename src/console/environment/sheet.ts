@@ -48,8 +48,18 @@ export interface Side extends Column {
 
 export type Verdict = "Missing" | "Differs" | "Same" | "Same text";
 
-/** A row's verdict holds until one of the secrets in `sources` changes, appears or disappears. */
-export type Judgements = ReadonlyMap<string, { verdict: Verdict; sources: readonly string[] }>;
+/** What a comparison has found about one row. */
+export interface Judgement {
+  readonly name: string;
+  readonly verdict: Verdict;
+  /** It holds until one of these secrets changes, appears or disappears. */
+  readonly sources: readonly string[];
+  /** For a variable: the secret that has it in each column. */
+  readonly origins?: readonly (string | undefined)[];
+}
+
+/** The keys are the IDs of rows. */
+export type Judgements = ReadonlyMap<string, Judgement>;
 
 export interface State {
   readonly sides: readonly Side[];
@@ -59,8 +69,8 @@ export interface State {
   readonly added: readonly string[];
   /** Why each of these secrets could not be read. */
   readonly problems: ReadonlyMap<string, string>;
-  /** The verdicts of the last comparison that still hold, by the ID of their row. */
-  readonly verdicts: ReadonlyMap<string, Verdict>;
+  /** Those of the last comparison that still hold. */
+  readonly judgements: Judgements;
   /** The last comparison has covered the present version of each secret. */
   readonly isCompared: boolean;
   readonly reads: number;
@@ -128,7 +138,7 @@ export class Sheet {
     revealed: undefined,
     added: [],
     problems: new Map(),
-    verdicts: new Map(),
+    judgements: new Map(),
     isCompared: false,
     reads: 0,
   });
@@ -151,7 +161,7 @@ export class Sheet {
   show(columns: readonly Column[]): void {
     const closed = columns.filter(({ may }) => !may.read).map(({ prefix }) => prefix);
     if (this.#columns.some(({ may, prefix }) => may.read && closed.includes(prefix))) {
-      this.#forget();
+      this.forget();
     }
     this.#columns = columns;
     this.prefixes = columns.map(({ prefix }) => prefix);
@@ -167,12 +177,13 @@ export class Sheet {
   }
 
   /** Drops every value that was read, also from the edits that have copied one. */
-  #forget(): void {
+  forget(): void {
     this.#values.clear();
     for (const [prefix, edits] of this.#edits) {
       this.#edits.set(prefix, new Map([...edits].filter(([, it]) => !(it.like ?? it.rename))));
     }
-    this.#set({ revealed: undefined });
+    this.hide();
+    this.#rebuild();
   }
 
   side(prefix: string): Side | undefined {
@@ -213,7 +224,7 @@ export class Sheet {
     for (const [key, outcome] of values) if ("problem" in outcome) this.#values.set(key, outcome);
     const { sides, problems } = this.#build(columns, values);
     const stored = sides.map((side) => ({ ...side, edits: new Map<string, Edit>() }));
-    const state = { ...this.store.get(), sides: stored, problems, verdicts: new Map() };
+    const state = { ...this.store.get(), sides: stored, problems, judgements: new Map() };
     this.#comparison = { columns, rows: judge(state) };
     this.#rebuild();
   }
@@ -367,7 +378,7 @@ export class Sheet {
     const holding = [...rows].filter(([, { sources }]) => isOfLayout && sources.every(isSame));
     this.#set({
       ...this.#build(this.#columns, this.#values),
-      verdicts: new Map(holding.map(([id, { verdict }]) => [id, verdict])),
+      judgements: new Map(holding),
       isCompared: isOfLayout && [...now.keys()].every(isSame),
     });
   }

@@ -166,16 +166,17 @@ export function ErrorAlert({ error, onRetry }: ErrorAlertProps): ReactNode {
 
 interface LoadedProps<Result> {
   readonly query: UseQueryResult<Result>;
+  readonly hasEdits?: boolean;
   readonly children: (result: Result) => ReactNode;
 }
 
 /**
- * When a refetch fails, the last result stays below the error, and with it any unsaved edits. But a
- * result that the server now denies does not stay.
+ * When a refetch fails, the last result stays below the error, and with it any unsaved edits. A
+ * result that the server now denies stays only with `hasEdits`.
  */
-export function Loaded<Result>({ query, children }: LoadedProps<Result>): ReactNode {
+export function Loaded<Result>({ query, hasEdits, children }: LoadedProps<Result>): ReactNode {
   const alert = <ErrorAlert error={query.error} onRetry={() => void query.refetch()} />;
-  if (codeOf(query.error) === "access_denied") return alert;
+  if (codeOf(query.error) === "access_denied" && !hasEdits) return alert;
   if (query.data === undefined) return query.isError ? alert : <Loading />;
   return (
     <>

@@ -45,7 +45,6 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const readersOf = parseReadersFolder(request.holder);
   const share = readersOf === undefined ? undefined : { readersOf, prefix, level };
   if (share !== undefined) requireShareable(share);
-  else if (dryRun === true) throw invalid("dryRun", "be set only for a share");
   if (share !== undefined) await requireNoNestedEnvironment(call, share);
   const warningsOfShare = share ? await shareWarnings(call, share) : [];
   if (dryRun === true) {
