@@ -8,11 +8,11 @@ import { checkAccessibility, describeConsole } from "./browser.ts";
 import { dialogOf, shown } from "./steps.ts";
 
 /** Presses Tab until the control has the focus, and checks that it is then on screen. */
-async function tabTo(page: Page, control: Locator): Promise<void> {
+async function tabTo(page: Page, control: Locator, key = "Tab"): Promise<void> {
   const focused = control.and(page.locator(":focus"));
   for (let count = 0; (await focused.count()) === 0; count += 1) {
     assert.ok(count < 80, "Tab reaches the control");
-    await page.keyboard.press("Tab");
+    await page.keyboard.press(key);
   }
   const { x = -1, width = 0 } = (await control.boundingBox()) ?? {};
   assert.ok(x >= 0 && x + Math.min(width, 40) <= 390, "the control is on screen");
@@ -31,6 +31,15 @@ describeConsole("a narrow, dark console without a mouse", (harness) => {
     await page.emulateMedia({ colorScheme: "dark" });
     return page;
   }
+
+  it("passes through a masked cell and its Reveal in both directions", async () => {
+    await storeAll(harness.client, { "tabs/dev/A_KEY": "one", "tabs/dev/B_KEY": "two" });
+    const page = await open("/secrets?folder=tabs/dev/", harness.token());
+    await button(page, "Reveal tabs/dev/B_KEY").waitFor();
+    await tabTo(page, button(page, "Reveal tabs/dev/B_KEY"));
+
+    await tabTo(page, page.getByLabel("Value of tabs/dev/A_KEY"), "Shift+Tab");
+  });
 
   it("lets a developer save and propose in the grid, and a lead approve", async () => {
     await storeAll(harness.client, { "keys/dev/KEY": "one", "keys/prod/KEY": "two" });

@@ -8,6 +8,19 @@ import { checkAccessibility, describeConsole } from "./browser.ts";
 import { dialogOf, shown, submitDialog } from "./steps.ts";
 
 describeConsole("the state that a page shows", (harness) => {
+  it("drops the verdict Missing once a JSON secret has gained the variable", async () => {
+    const [both, one] = ['{"a":"x","b":"y"}', '{"a":"x"}'];
+    await storeAll(harness.client, { "gain/dev/config": both, "gain/stage/config": one });
+    const page = await harness.open("/secrets?folder=gain/");
+    await button(page, "Read and compare values").click();
+    const missing = page.getByRole("row", { name: /CONFIG_B.*Missing/ });
+    await missing.waitFor();
+
+    await harness.client.putSecretValue({ secretId: "gain/stage/config", secretString: both });
+
+    await missing.waitFor({ state: "detached" });
+  });
+
   it("offers to create an application whose name was retired", async () => {
     await storeAll(harness.client, { "gone/dev/A": "x", "gone/prod/A": "y" });
     await harness.holdfast("retire gone/ --yes");

@@ -58,6 +58,7 @@ describeConsole("typed and pasted input", (harness) => {
   it("reads a typed line as an import does, and does not guess", async () => {
     const page = await openGrid("quoted/dev/");
     await addLine(page, 'QUOTED="hello world"');
+    await addLine(page, "CUT=blue horse #7");
     await addLine(page, "UNCLEAR=a#b");
     await shown(page, /Add only the name, and then type its value/);
     await review(page);

@@ -106,6 +106,26 @@ describeConsole("the steps of the console", (harness) => {
     });
   }
 
+  it("name the changes of an unconfirmed save, and let the user drop them", async () => {
+    harness.expectErrors(/net::ERR_FAILED/);
+    await storeAll(harness.client, { "drop/dev/.environment": {}, "drop/dev/KEY": "one" });
+    const page = await harness.open("/secrets?folder=drop/dev/");
+    await typeInto(page, "drop/dev/KEY", "two");
+    await review(page);
+    await button(page, "Save 1 change").click({ trial: true });
+    await page.route("**/ChangeSecrets", (route) => route.abort());
+    await button(page, "Save 1 change").click();
+    await shown(dialogOf(page), "Your save of drop/dev/KEY got no response.");
+    await page.unrouteAll();
+
+    await button(page, "Do not send them again").click();
+
+    await review(page);
+    await button(page, "Save 1 change").waitFor();
+    const { secretString } = await harness.client.getSecretValue({ secretId: "drop/dev/KEY" });
+    assert.equal(secretString, "one");
+  });
+
   it("grant nothing to a lead whose application has an invalid name", async () => {
     await harness.createUser("half");
     const page = await harness.open("/team");

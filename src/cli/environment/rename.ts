@@ -1,4 +1,5 @@
 // `holdfast rename`: shows the plan of a rename, asks, and applies it as one batch.
+import { findNameHazards } from "../../features/environments/shared/pasted-names.ts";
 import type { Command } from "commander";
 import { breakMessage } from "../../features/environments/shared/effect.ts";
 import { isVariableName } from "../../features/environments/shared/changes.ts";
@@ -52,6 +53,7 @@ export async function renameVariable(
   });
   using first = await openEnvironment(environment, "write", self);
   const { client } = first;
+  await passHazards(findNameHazards([{ name: rename.to, action: "create" }]), self);
   const sessions = project ? await openApplication(first, project, self) : [first];
   const plan = await planIn(first, sessions, rename);
   const proposed = { ...plan, lines: planLines(rowsOf(plan.wanted, rename)), json: {} };

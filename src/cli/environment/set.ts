@@ -1,4 +1,5 @@
 // `holdfast set` and `unset`.
+import { findNameHazards } from "../../features/environments/shared/pasted-names.ts";
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
@@ -137,6 +138,8 @@ async function rehearse(
 ): Promise<unknown> {
   const { steps, changes } = await planOf(session, values, options);
   requirePossible(session, steps);
+  // A dry run is audited with its names, and nobody has accepted such a name yet.
+  if (findNameHazards(steps).length > 0) return undefined;
   if (options.propose) return sendProposal(session, changes, { dryRun: true });
   // The offer follows the value, which could otherwise be pasted as the reason.
   return checkChanges(session.client, changes).catch((error: unknown) =>

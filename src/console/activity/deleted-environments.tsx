@@ -15,7 +15,7 @@ interface Deletion {
   readonly at: number;
 }
 
-/** Previews are deleted all the time, so only the latest deletions get a notice. */
+/** Previews are deleted all the time, so they must not push the other notices out. */
 const maxShown = 3;
 
 async function listDeletions(prefix: string): Promise<readonly Deletion[]> {
@@ -26,7 +26,9 @@ async function listDeletions(prefix: string): Promise<readonly Deletion[]> {
       const home = definedFolder(name);
       return home === undefined ? [] : { home, at };
     });
-  return deletions.toSorted((one, other) => other.at - one.at).slice(0, maxShown);
+  const newestFirst = deletions.toSorted((one, other) => other.at - one.at);
+  const byDepth = Map.groupBy(newestFirst, ({ home }) => home.split("/").length);
+  return [...byDepth.values()].flatMap((each) => each.slice(0, maxShown));
 }
 
 export function DeletedEnvironments({ folder }: { readonly folder: string }): ReactNode {

@@ -73,6 +73,7 @@ export function Filters(): ReactNode {
   const asked = questions.find((each) => each.category === category && each.outcome === outcome);
   const principal = useTypedParameter("principal");
   const [since, until] = [useTypedParameter("since"), useTypedParameter("until")];
+  const [from, to] = [since, until].map(({ typed }) => timeIn(typed, Date.now()));
   // A filter that a link has set must not be out of sight.
   const hasMore =
     asked === undefined || ["secret", "secretName", "action"].some((name) => parameters.has(name));
@@ -109,6 +110,9 @@ export function Filters(): ReactNode {
           Clear
         </Button>
       </div>
+      {from !== undefined && to !== undefined && from >= to && (
+        <span role="alert">Until must be later than Since. A day alone means its start.</span>
+      )}
       <ExpandableSection
         headerText="More filters"
         expanded={isExpanded}

@@ -268,15 +268,20 @@ async function auditCsv(request: RequestOf<"SearchAudit">): Promise<string> {
     );
   }
   if (gaps.length > 0) notifyError(`The file is incomplete. ${gaps.join(". ")}.`);
-  return csvText([["Time", ...Object.keys(csvColumns), "Access"], ...records.map(toCsvRow)]);
+  return csvText([
+    ["Time", ...Object.keys(csvColumns), "Access", "Dry run"],
+    ...records.map(toCsvRow),
+  ]);
 }
 
 function toCsvRow(record: AuditRecord): readonly (string | undefined)[] {
   // A caller may name a secret by its ARN or by its name, but a filter needs one form.
   const fields = { ...record, secret: record.secret && secretNameIn(record.secret) };
+  const event = JSON.parse(record.json ?? "{}") as SearchedEvent;
   return [
     new Date(record.eventTime ?? 0).toISOString(),
     ...Object.values(csvColumns).map((field) => fields[field]),
-    describeAccess(JSON.parse(record.json ?? "{}") as SearchedEvent),
+    describeAccess(event),
+    isDryRun(event) ? "yes" : undefined,
   ];
 }

@@ -66,6 +66,7 @@ export const GridCell = memo((props: Props): ReactNode => {
             href={href(secretPath(secretName))}
           />
         )}
+        {isOpen && isEditor && <Editor {...props} onOpen={setOpen} />}
         {(isMasked || state === "closed") && props.mayRead && (
           <button
             type="button"
@@ -76,7 +77,6 @@ export const GridCell = memo((props: Props): ReactNode => {
             {verb}
           </button>
         )}
-        {isOpen && isEditor && <Editor {...props} onOpen={setOpen} />}
       </div>
       <Notes {...props} />
     </td>

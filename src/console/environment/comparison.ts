@@ -1,5 +1,5 @@
 // Finds the verdicts of a comparison, which the grid keeps in place of the values.
-import { isUncompared, rowsOf, type Row } from "./rows.ts";
+import { isUncompared, rowsOf, suffixOf, type Row } from "./rows.ts";
 import type { Judgement, Judgements, Side, State } from "./sheet.ts";
 
 /** `state` has every value that the user may read. */
@@ -11,14 +11,17 @@ export function judgeRows(state: State): Judgements {
     const verdict = (["Differs", "Missing", undefined, "Same"] as const).find((each) =>
       verdicts.includes(each),
     );
-    const names = [name, ...rows.map((row) => row.name)];
+    const origins = state.sides.flatMap(({ variables }) =>
+      rows.flatMap((row) => variables.get(row.name) ?? []),
+    );
+    const names = [name, ...rows.map((row) => row.name), ...origins.map(suffixOf)];
     const sources = state.sides.flatMap((side) => names.flatMap((it) => listSources(side, it)));
     if (verdict !== undefined) judged.set(id, { name, verdict, sources, ...more });
   };
   for (const row of rowsOf(state, "").filter(({ isVariable }) => isVariable)) {
     note(row.id, [row], row.name, { origins: row.cells.map(({ secretName }) => secretName) });
     const origins = state.sides.flatMap(({ variables }) => variables.get(row.name) ?? []);
-    for (const suffix of new Set(origins.map((it) => it.secret.name.slice(it.prefix.length)))) {
+    for (const suffix of new Set(origins.map(suffixOf))) {
       bySecret.set(suffix, [...(bySecret.get(suffix) ?? []), row]);
     }
   }

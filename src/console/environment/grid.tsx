@@ -14,7 +14,7 @@ import { TextInput } from "../ui/fields.tsx";
 import { withQuery } from "../ui/links.ts";
 import { PageLink, Secondary } from "../ui/text.tsx";
 import { Empty, ErrorAlert, Loaded } from "../ui/states.tsx";
-import { hasUnsaved, useUnsaved } from "../ui/unsaved.tsx";
+import { useUnsaved } from "../ui/unsaved.tsx";
 import { useAutoHide } from "../values/reveal.ts";
 import { Changes, type Stage } from "./changes.tsx";
 import { layoutOf } from "./columns.ts";
@@ -69,7 +69,7 @@ export function Grid({ folder, prefixes, list }: GridProps): ReactNode {
     if (layout && "columns" in layout) sheet.show(layout.columns);
   };
   return (
-    <Loaded query={query} hasEdits={hasUnsaved()}>
+    <Loaded query={query}>
       {(layout) => (
         <SpaceBetween size="s">
           {"instead" in layout && layout.instead === "too large" && (

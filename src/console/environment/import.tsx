@@ -1,6 +1,6 @@
 // Stages the variables of a .env file. The browser parses it, as `holdfast import` would.
 import FormField from "@cloudscape-design/components/form-field";
-import RadioGroup from "@cloudscape-design/components/radio-group";
+import RadioGroup, { type RadioGroupProps } from "@cloudscape-design/components/radio-group";
 import { useEffect, useEffectEvent, useState, type ReactNode } from "react";
 import type { Dialect } from "../../base/dotenv-dialects.ts";
 import { requireDotenvName } from "../../base/file-format.ts";
@@ -93,6 +93,7 @@ export function Import({ sheet, source, targets, onStaged, onDismiss }: Props): 
     >
       <FormField label="Into">
         <RadioGroup
+          ref={takeFocus}
           items={targets.map((value) => ({ value, label: value }))}
           value={target}
           onChange={({ detail }) => {
@@ -112,4 +113,9 @@ export function Import({ sheet, source, targets, onStaged, onDismiss }: Props): 
       )}
     </Dialog>
   );
+}
+
+/** Enter after a paste must confirm the dialog, and not press its Close button. */
+function takeFocus(group: RadioGroupProps.Ref | null): void {
+  group?.focus();
 }

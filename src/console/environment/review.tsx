@@ -156,17 +156,29 @@ interface Props {
 export function Review(props: Props): ReactNode {
   const { sheet, onDismiss } = props;
   const save = useTask();
-  const repeat = sheet.repeatSave;
+  const repeat = sheet.unconfirmed;
   if (repeat === undefined) return <Staged {...props} save={save} />;
   return (
     <Dialog
       title="The save is not confirmed"
       action="Check and finish"
       change={save}
-      onConfirm={() => void save.run(() => repeat().then(onDismiss))}
+      onConfirm={() => void save.run(() => repeat.send().then(onDismiss))}
       onDismiss={onDismiss}
     >
-      Your last save got no response. The check saves those changes only if that has not happened.
+      <p className="wrap">
+        Your save of {repeat.names.join(", ")} got no response. The check sends those changes again,
+        as they were then. They are saved only once.
+      </p>
+      <Button
+        formAction="none"
+        onClick={() => {
+          sheet.unconfirmed = undefined;
+          onDismiss();
+        }}
+      >
+        Do not send them again
+      </Button>
     </Dialog>
   );
 }
@@ -180,9 +192,12 @@ function savePlans({ sheet, onSaved }: Props, plans: Plans["plans"], consent: Co
         await callWithGuard("ChangeSecrets", batch, consent),
         plans.flatMap(listedSteps).length,
       );
-      sheet.repeatSave = undefined;
+      sheet.unconfirmed = undefined;
     } catch (error) {
-      sheet.repeatSave = codeOf(error) === "outcome_unknown" ? send : undefined;
+      const names = plans.flatMap((plan) =>
+        listedSteps(plan).map(({ name }) => plan.prefix + name),
+      );
+      sheet.unconfirmed = codeOf(error) === "outcome_unknown" ? { names, send } : undefined;
       throw error;
     }
     // The user may have made further edits since the first attempt.

@@ -87,7 +87,7 @@ function membersOf(side: Side): ReadonlyMap<string, Member> {
   return new Map(all.map((each) => [suffixOf(each), each]));
 }
 
-function suffixOf({ prefix, secret }: Member | Variable): string {
+export function suffixOf({ prefix, secret }: Member | Variable): string {
   return secret.name.slice(prefix.length);
 }
 

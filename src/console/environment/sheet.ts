@@ -3,6 +3,7 @@
 //
 // A value that the page holds is never shown without a new read. Otherwise a user whose access has
 // ended could still reveal it, and the audit log would not know.
+import { notify } from "../ui/notifications.tsx";
 import { isSameContent, type Wanted } from "../../features/environments/shared/changes.ts";
 import type { RenamePlan } from "../../features/environments/shared/rename.ts";
 import type { Rename } from "../../features/environments/shared/renamed-references.ts";
@@ -130,6 +131,10 @@ function keep(values: Map<string, Outcome>, key: string, name: string, outcome: 
   if ("value" in outcome) values.set(keyOf({ name, mark: undefined, ...outcome }), outcome);
 }
 
+function hasCopiedValue(edit: Edit | undefined): boolean {
+  return (edit?.like ?? edit?.rename) !== undefined;
+}
+
 const keptMs = 300_000;
 
 export class Sheet {
@@ -150,8 +155,8 @@ export class Sheet {
   readonly #edits = new Map<string, ReadonlyMap<string, Edit>>();
   #timer: ReturnType<typeof setTimeout> | undefined;
   #comparison: { readonly columns: readonly Column[]; readonly rows: Judgements } | undefined;
-  /** Repeats the last save, whose outcome is not known. The server applies it at most once. */
-  repeatSave: (() => Promise<void>) | undefined;
+  /** The last save, if its outcome is not known. The server applies it at most once. */
+  unconfirmed: { readonly names: readonly string[]; send(): Promise<void> } | undefined;
 
   constructor(prefixes: readonly string[]) {
     this.prefixes = prefixes;
@@ -180,7 +185,10 @@ export class Sheet {
   forget(): void {
     this.#values.clear();
     for (const [prefix, edits] of this.#edits) {
-      this.#edits.set(prefix, new Map([...edits].filter(([, it]) => !(it.like ?? it.rename))));
+      const copies = [...edits.keys()].filter((name) => hasCopiedValue(edits.get(name)));
+      if (copies.length === 0) continue;
+      this.#edits.set(prefix, new Map([...edits].filter(([, edit]) => !hasCopiedValue(edit))));
+      notify(`Your access has changed, so ${copies.join(", ")} of ${prefix} must be staged again.`);
     }
     this.hide();
     this.#rebuild();
@@ -210,7 +218,7 @@ export class Sheet {
     await Promise.all(wanted.flatMap((secret) => this.#reading.get(keyOf(secret)) ?? []));
   }
 
-  /** Reads values in order to show or copy them. Returns false after a failure. */
+  /** Reads values in order to show or copy them. Returns false if a whole call fails. */
   async readAgain(isWanted: (secret: FolderSecret) => boolean): Promise<boolean> {
     this.#forgetLater();
     return this.#fetch(this.#columns.flatMap(secretsOf).filter(isWanted), this.#values);

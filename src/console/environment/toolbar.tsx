@@ -138,7 +138,8 @@ export function AddVariable({ sheet, prefix, onAdd }: AddProps): ReactNode {
       {typed !== "" && !isValid && <span role="alert">{nameRule}</span>}
       {typed === unclear && (
         <span role="alert">
-          Programs read this line differently. Add only the name, and then type its value.
+          Programs disagree about the quotes, # or $ in this line. Add only the name, and then type
+          its value.
         </span>
       )}
     </form>

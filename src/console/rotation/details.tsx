@@ -192,7 +192,7 @@ function Trouble({
   const Retry = isOvertaken(of) ? RotateNowDialog : RetryDialog;
   const actions = (
     <Actions>
-      {useCan("RetryRotation", secretId) === true && (
+      {useCan(isOvertaken(of) ? "RotateSecret" : "RetryRotation", secretId) === true && (
         <Button
           onClick={() => {
             setAsking(true);

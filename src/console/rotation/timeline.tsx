@@ -31,7 +31,7 @@ export function Runs({
     <Panel title="Runs" description="The last ten, newest first.">
       {timelines.length === 0 ? (
         hasRun ? (
-          "Its steps are not known here, because it ran in another region or before a move."
+          "This region has no steps of the last rotation, which ran in another region or before a move."
         ) : (
           "It has not run yet."
         )

@@ -2,6 +2,7 @@
 // an operation that returns a value or a credential is not accepted here.
 import {
   keepPreviousData,
+  QueryCache,
   QueryClient,
   useQuery,
   type UseQueryResult,
@@ -19,7 +20,14 @@ import {
 
 const transient = new Set(["no_leader", "overloaded", "rate_exceeded", "timed_out"]);
 
-export const queryClient = new QueryClient({
+export const queryClient: QueryClient = new QueryClient({
+  queryCache: new QueryCache({
+    // A denial shows that the page's controls are out of date too.
+    onError(error) {
+      if (codeOf(error) !== "access_denied") return;
+      void queryClient.invalidateQueries({ queryKey: ["CheckPermissions"] });
+    },
+  }),
   defaultOptions: {
     queries: {
       // The server may be on this machine, whatever the browser thinks of the network.

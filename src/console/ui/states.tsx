@@ -1,4 +1,5 @@
 // What a screen shows instead of its content: loading, empty, not permitted, or an error.
+import { hasUnsaved } from "./unsaved.tsx";
 import Alert from "@cloudscape-design/components/alert";
 import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
@@ -166,17 +167,16 @@ export function ErrorAlert({ error, onRetry }: ErrorAlertProps): ReactNode {
 
 interface LoadedProps<Result> {
   readonly query: UseQueryResult<Result>;
-  readonly hasEdits?: boolean;
   readonly children: (result: Result) => ReactNode;
 }
 
 /**
  * When a refetch fails, the last result stays below the error, and with it any unsaved edits. A
- * result that the server now denies stays only with `hasEdits`.
+ * result that the server now denies stays only while there are such edits.
  */
-export function Loaded<Result>({ query, hasEdits, children }: LoadedProps<Result>): ReactNode {
+export function Loaded<Result>({ query, children }: LoadedProps<Result>): ReactNode {
   const alert = <ErrorAlert error={query.error} onRetry={() => void query.refetch()} />;
-  if (codeOf(query.error) === "access_denied" && !hasEdits) return alert;
+  if (codeOf(query.error) === "access_denied" && !hasUnsaved()) return alert;
   if (query.data === undefined) return query.isError ? alert : <Loading />;
   return (
     <>

@@ -91,8 +91,16 @@ describe("without an administrator", () => {
     assert.match(stderr, /The name that begins with dGhp looks like a credential/);
     assert.deepEqual([exitCode, stderr.includes(pasted)], [1, false]);
 
-    const usual =
-      "s3SecretAccessKeyId=a OAUTH2CLIENTSECRET=b Logging__MicrosoftAspNetCoreHosting=c";
+    for (const line of [`set -e APP/dev/ ${pasted}`, `set -e APP/dev/ q7-Zk2_xR9m-Vb4Tn_8wLc=`]) {
+      assert.notEqual((await run(lead, line)).exitCode, 0);
+    }
+    const { stdout } = await run(lead, "audit search -e APP/dev/ -o json");
+    assert.doesNotMatch(stdout, new RegExp(`${pasted}|Zk2_xR9m`));
+
+    const usual = ["s3SecretAccessKeyId", "OAUTH2CLIENTSECRET", "AzureAdB2CClientId"]
+      .concat("OAuth2ClientSecretForS3BucketV2", "Logging__MicrosoftAspNetCoreHosting")
+      .map((name) => `${name}=a`)
+      .join(" ");
     assert.equal((await run(lead, `set -e APP/dev/ ${usual} --dry-run`)).exitCode, 0);
   });
 

@@ -9,10 +9,14 @@ export function findNameHazards(steps: readonly Pick<Step, "name" | "action">[])
     .map(({ name }) => hazard("name_looks_secret", { start: name.slice(0, 4) }));
 }
 
-/** The words of a name such as `s3SecretAccessKeyId` are longer than those of random text. */
+/** Random text has short pieces. So has `AzureAdB2CClientId`, but words make up most of that. */
 function looksRandom(name: string): boolean {
-  return name.split(/[_.-]/).some((run) => {
-    const words = run.match(/[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+/g) ?? [];
-    return run.length >= 16 && words.length * 3 > run.length;
+  // A token in base64url has separators too. Unlike `TF_VAR_s3_id`, it mixes cases between them.
+  const runs = [...name.split(/[_.-]/), /[a-z][A-Z]/.test(name) && /\d/.test(name) ? name : ""];
+  return runs.some((run) => {
+    const pieces = run.match(/[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+/g) ?? [];
+    const words = pieces.filter((piece) => /^(?=.*[aeiouy])(?=.*[g-z]).{4}/i.test(piece));
+    const isChopped = pieces.length * 3 > run.length;
+    return run.length >= 16 && isChopped && words.join("").length * 2 < run.length;
   });
 }
