@@ -6,6 +6,8 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isSea } from "node:sea";
+// oxlint-disable-next-line holdfast/layers -- The manifest belongs to no layer.
+import manifest from "../../package.json" with { type: "json" };
 import { assert } from "./assert.ts";
 import { packedFiles } from "./executable.ts";
 import { once } from "./once.ts";
@@ -46,11 +48,10 @@ export function listPackageFiles(folder: string): readonly string[] {
   return paths.map((path) => path.slice(folder.length + 1));
 }
 
-/** Read once, so that it stays that of the running code when the package is replaced. */
-export const packageVersion = once(
-  (): string =>
-    (JSON.parse(readPackageFile("package.json").toString()) as { version: string }).version,
-);
+/** It is bundled, so that it stays that of the running code when the package is replaced. */
+export function packageVersion(): string {
+  return manifest.version;
+}
 
 /**
  * The file of a program that runs as a process, by its path in src/ without an extension. Pass a

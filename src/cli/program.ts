@@ -16,6 +16,7 @@ import { reportError } from "./report-error.ts";
 type Loader = () => Promise<{ readonly commands: readonly CliCommand[] }>;
 
 const secret: Loader = () => import("./commands/secret.ts");
+const secretGet: Loader = () => import("./commands/secret-get.ts");
 const completion = () => import("./commands/completion.ts");
 const login: Loader = () => import("./commands/login.ts");
 const transfer: Loader = () => import("./commands/transfer.ts");
@@ -110,14 +111,23 @@ const guesses = new Map([
   ["secrets set", "set"],
 ]);
 
-function withGuessReplaced(args: readonly string[]): readonly string[] {
+/** Returns the positions of the first two words that are neither a flag nor a flag's value. */
+function findOperands(args: readonly string[]): readonly number[] {
   const flagWithValue = /^(?:-[eo]|--(?:output|profile|endpoint|\w+-file|env|environment))$/;
-  const operands = [...args.keys()].filter(
-    (at) => args[at]?.startsWith("-") === false && !flagWithValue.test(args[at - 1] ?? ""),
-  );
-  const [first, second] = operands;
-  const typed = operands.slice(0, 2).map((at) => args[at]);
-  const meant = guesses.get(typed.join(" "))?.split(" ");
+  return [...args.keys()]
+    .filter((at) => args[at]?.startsWith("-") === false && !flagWithValue.test(args[at - 1] ?? ""))
+    .slice(0, 2);
+}
+
+function typedCommand(args: readonly string[]): string {
+  return findOperands(args)
+    .map((at) => args[at])
+    .join(" ");
+}
+
+function withGuessReplaced(args: readonly string[]): readonly string[] {
+  const [first, second] = findOperands(args);
+  const meant = guesses.get(typedCommand(args))?.split(" ");
   if (meant === undefined) return args;
   return args.flatMap((word, at) => (at === first ? meant : at === second ? [] : word));
 }
@@ -170,7 +180,9 @@ export async function runProgram(typed: readonly string[], environment?: string)
     await (await completion()).complete(buildProgram);
     return exitCodes.success;
   }
-  const program = await buildProgram((name) => args.includes(name));
+  const program = await (typedCommand(args) === "secret get"
+    ? buildProgram((name) => name === "secret", secretGet)
+    : buildProgram((name) => args.includes(name)));
   const words = normalized(program, args);
   let current = program;
   const onCommand = (command: Command): void => {
@@ -320,7 +332,10 @@ function withEnvironment(command: Command, word: string, next = "="): string {
 }
 
 /** A top-level command that is not needed has only its name and summary. */
-export async function buildProgram(isNeeded: (name: string) => boolean): Promise<Command> {
+export async function buildProgram(
+  isNeeded: (name: string) => boolean,
+  loadNeeded?: Loader,
+): Promise<Command> {
   const program = new Command("holdfast")
     .description("Holdfast, a self-hosted secrets manager with the API of AWS Secrets Manager")
     .version(packageVersion(), undefined, "show the version")
@@ -347,7 +362,7 @@ export async function buildProgram(isNeeded: (name: string) => boolean): Promise
     });
   for (const [heading, entries] of Object.entries(topLevel)) {
     for (const [name, [summary, load]] of Object.entries(entries)) {
-      const declared = isNeeded(name) ? (await load()).commands : [];
+      const declared = isNeeded(name) ? (await (loadNeeded ?? load)()).commands : [];
       const command = declared.find(({ path }) => path === name) ?? group(name, "");
       program.addCommand(command.summary(summary).helpGroup(heading));
       addSubcommands(command, name, declared);

@@ -5,7 +5,7 @@ import { reply, tableOf } from "../../src/cli/core/output.ts";
 
 describe("a table", () => {
   for (const count of [0, 1, 19, 20, 45]) {
-    it(`looks like one of cli-table3, with ${count} rows`, () => {
+    it(`looks like one of cli-table3, with ${count} rows`, async () => {
       const secretList = Array.from({ length: count }, (_, at) => ({
         name: "n".repeat(at + 1),
         description: ["", "two\nlines", "秘密の説明はとても長い"][at % 3] ?? "",
@@ -15,7 +15,7 @@ describe("a table", () => {
       whole.push(...secretList.map(({ name, description }) => [name, description]));
 
       const { json = {} } = reply("ListSecretsResponse", { secretList });
-      const drawn = tableOf(json, ["SecretList", ...members]);
+      const drawn = await tableOf(json, ["SecretList", ...members]);
 
       assert.equal(drawn, `${whole.toString()}\n`);
     });

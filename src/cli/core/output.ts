@@ -1,6 +1,6 @@
 // The one place where a command's result is formatted: as a table, text, JSON or YAML.
+import { stripVTControlCharacters } from "node:util";
 import type { Command } from "commander";
-import stringWidth from "string-width";
 import type { FieldShape, Message } from "../../base/message-shape.ts";
 import {
   oneLine,
@@ -189,23 +189,24 @@ const headings: Readonly<Record<string, string>> = {
 };
 
 /** The list that `columns` names as a table, after a row for each other field. */
-export function tableOf(
+export async function tableOf(
   json: Json,
   columns: Output["columns"],
   style = (heading: string): string => heading,
-): string {
+): Promise<string> {
   const headingOf = (field: string): string => style(oneLine(headings[field] ?? field));
   if (columns === undefined) return fieldTable(json, headingOf);
   const [name, ...fields] = columns;
   const { [name]: list = [], ...others } = json;
   const rows = (list as readonly Json[]).map((row) => fields.map((field) => cell(row[field])));
-  const rest = Object.keys(others).length > 0 ? fieldTable(others, headingOf) : "";
-  return `${rest}${grid([fields.map(headingOf), ...rows])}`;
+  const rest = Object.keys(others).length > 0 ? await fieldTable(others, headingOf) : "";
+  return `${rest}${await grid([fields.map(headingOf), ...rows])}`;
 }
 
 /** Cells may have several lines. */
-function grid(rows: readonly (readonly string[])[]): string {
+async function grid(rows: readonly (readonly string[])[]): Promise<string> {
   const cells = rows.map((row) => row.map((text) => text.split("\n")));
+  const widthOf = await measureFor(cells.flat(2));
   const widths = (cells[0] ?? []).map((_, column) =>
     cells.reduce((widest, row) => Math.max(widest, ...(row[column] ?? []).map(widthOf)), 0),
   );
@@ -224,12 +225,14 @@ function grid(rows: readonly (readonly string[])[]): string {
   return rule("┌", "┬", "┐") + drawn.join(rule("├", "┼", "┤")) + rule("└", "┴", "┘");
 }
 
-/** In terminal columns. */
-function widthOf(text: string): number {
-  return /^[ -~]*$/.test(text) ? text.length : stringWidth(text);
+/** Measures in terminal columns. Loading string-width takes a sixth of a command's time. */
+async function measureFor(lines: readonly string[]): Promise<(line: string) => number> {
+  const isAscii = lines.every((line) => /^[ -~]*$/.test(stripVTControlCharacters(line)));
+  if (isAscii) return (line) => stripVTControlCharacters(line).length;
+  return (await import("string-width")).default;
 }
 
-function fieldTable(json: Json, headingOf: (field: string) => string): string {
+async function fieldTable(json: Json, headingOf: (field: string) => string): Promise<string> {
   const rows = Object.entries(json).map(([field, value]) => [headingOf(field), cell(value)]);
   return rows.length === 0 ? "Done.\n" : grid(rows);
 }
