@@ -36,8 +36,8 @@ export class ActivityCounter {
   /** The reader notes later records here before it adds a line. */
   readonly superseded: SupersededRecords = new SupersededRecords();
   readonly #filter: ActivityFilter;
-  /** What the line of a matching record contains. Most lines then need no parsing. */
-  readonly #needle: RegExp;
+  /** Says whether these lines may have a matching record. Most lines then need no parsing. */
+  readonly mayMatch: (lines: string | Buffer) => boolean;
   readonly #rows = new Map<string, Counted>();
   /** About the size of `rows` as JSON. */
   bytes = 0;
@@ -45,9 +45,12 @@ export class ActivityCounter {
   constructor(filter: ActivityFilter) {
     const { secretName, principal, person } = filter;
     const names = person ? [person.subject, person.name] : [principal?.slice(4) ?? secretName];
-    const patterns = names.map((name = "") => RegExp.escape(JSON.stringify(name).slice(1, -1)));
+    const needles = names.map((name = "") => JSON.stringify(name).slice(1, -1));
+    const anyCase = new RegExp(needles.map((each) => RegExp.escape(each)).join("|"), "i");
     this.#filter = filter;
-    this.#needle = new RegExp(patterns.join("|"), person && "i");
+    this.mayMatch = person
+      ? (lines) => typeof lines !== "string" || anyCase.test(lines)
+      : (lines) => lines.includes(needles.join());
   }
 
   get rows(): readonly Activity[] {
@@ -57,7 +60,7 @@ export class ActivityCounter {
   /** False for a damaged line that may match. */
   add(line: string): boolean {
     try {
-      if (this.#needle.test(line)) for (const event of expandRecord(line)) this.#count(event);
+      if (this.mayMatch(line)) for (const event of expandRecord(line)) this.#count(event);
       return true;
     } catch {
       return false;

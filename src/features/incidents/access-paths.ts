@@ -11,6 +11,7 @@ import type { OperationCall } from "../../core/services/operation-call.ts";
 import { allowSources } from "../../core/services/prediction/allow-sources.ts";
 import { asSession } from "../../core/services/prediction/callers.ts";
 import { predicting, type Step } from "../../core/services/prediction/predict.ts";
+import { findReadScopes } from "../../core/services/prediction/read-scope.ts";
 import { isMet } from "../../core/services/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 
@@ -30,6 +31,8 @@ export interface WantedCall {
   readonly environment?:
     | (Needs & { readonly name: string; readonly findsReaders: boolean })
     | undefined;
+  /** A secret that the call reads and that has no resource policy. It rules most principals out. */
+  readonly essential?: string | undefined;
   /** Another call that gives the same access, if the caller also meets `condition`. */
   readonly detour?: (WantedCall & { readonly condition: string }) | undefined;
 }
@@ -42,6 +45,7 @@ export class AccessPaths {
   readonly #call: OperationCall;
   readonly #wanted: WantedCall;
   readonly #slices: WorkSlices;
+  readonly #findScope: ReturnType<typeof findReadScopes>;
   /** The best path from a session of each role that has one. It starts with that role. */
   #roles = new Map<string, AccessPath>();
   #namedSessions: readonly (readonly [role: string, name: string])[] = [];
@@ -49,6 +53,7 @@ export class AccessPaths {
   constructor(call: OperationCall, wanted: WantedCall) {
     this.#call = call;
     this.#wanted = wanted;
+    this.#findScope = findReadScopes(call.deps);
     this.#slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
   }
 
@@ -119,9 +124,10 @@ export class AccessPaths {
   }
 
   async #predict(principal: Principal, wanted: WantedCall): Promise<AccessPath | undefined> {
-    if (this.#slices.isOver()) await this.#slices.rest();
     const { deps } = this.#call;
-    const { operation, request, environment } = wanted;
+    const { operation, request, environment, essential } = wanted;
+    if (this.#slices.isOver()) await this.#slices.rest();
+    if (essential && !this.#findScope(principal).couldRead(essential)) return undefined;
     const steps: Step[] = [];
     const isAllowed = async (favours: "caller" | "policy"): Promise<boolean> => {
       const call = predicting(deps, principal, favours, (step) => steps.push(step));

@@ -150,9 +150,13 @@ async function questionOf(
   const operation = findsReaders ? "GetEnvironment" : named;
   const { request } = simulatedRequest(call.deps, operation, { action, resource: name });
   const needs = await environmentNeeds(call, operation, request);
+  const read = folder === undefined ? [name] : [...(needs?.secrets ?? [])];
+  const isEssential = (each: string): boolean =>
+    each.startsWith(name) && call.deps.group.view.secret(each)?.hasResourcePolicy !== true;
   const wanted: WantedCall = {
     operation,
     request,
+    essential: named === "GetSecretValue" ? read.find(isEssential) : undefined,
     environment: needs && { ...needs, name, findsReaders },
   };
   return { name, arn: secret.arn, secret, action, wanted };

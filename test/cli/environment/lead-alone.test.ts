@@ -94,7 +94,8 @@ describe("without an administrator", () => {
     for (const line of [`set -e APP/dev/ ${pasted}`, `set -e APP/dev/ q7-Zk2_xR9m-Vb4Tn_8wLc=`]) {
       assert.notEqual((await run(lead, line)).exitCode, 0);
     }
-    const { stdout } = await run(lead, "audit search -e APP/dev/ -o json");
+    const { stdout } = await run(lead, "audit search --action ChangeSecrets -o json");
+    assert.match(stdout, /ChangeSecrets/);
     assert.doesNotMatch(stdout, new RegExp(`${pasted}|Zk2_xR9m`));
 
     const usual = ["s3SecretAccessKeyId", "OAUTH2CLIENTSECRET", "AzureAdB2CClientId"]
