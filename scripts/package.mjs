@@ -146,6 +146,8 @@ async function writeExecutable(file, paths) {
     // NODE_OPTIONS belongs to the program of `holdfast run`. "cli" would ignore it too, but takes
     // any --node-options=… out of the arguments and applies it, even the program's own after `--`.
     execArgvExtension: "none",
+    // A command then ends before its first garbage collection, which saves a sixth of its time.
+    execArgv: ["--min-semi-space-size=16"],
     assets: { contents: "contents", index: "index" },
   };
   writeFileSync(inWork("config.json"), JSON.stringify(config));

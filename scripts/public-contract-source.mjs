@@ -53,12 +53,13 @@ export function contractSources(includeFolder, files) {
   return { contract, fields: callFieldsSource(served), descriptor: descriptorSource(space) };
 }
 
-/** As text, which parses faster than an object literal. @param {protobuf.Namespace} space */
+/** Each member is text, so a command parses only its own. @param {protobuf.Namespace} space */
 function descriptorSource(space) {
   const google = space.root.lookup("google")?.toJSON() ?? {};
-  const text = JSON.stringify({ google, members: space.toJSON().nested });
+  const members = space.nestedArray.map((each) => [each.name, JSON.stringify(each.toJSON())]);
   return `// Made from proto/holdfast/v1 by scripts/generate-types.mjs. Do not edit: edit the .proto.
-export const publicDescriptor: string = ${JSON.stringify(text)};
+export const google: object = ${JSON.stringify(google)};
+export const members: ReadonlyMap<string, string> = new Map(${JSON.stringify(members)});
 `;
 }
 

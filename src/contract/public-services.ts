@@ -3,7 +3,7 @@
 import protobuf from "protobufjs/light.js";
 import { assert } from "../base/assert.ts";
 import { once } from "../base/once.ts";
-import { publicDescriptor } from "../generated/public-descriptor.ts";
+import { google, members } from "../generated/public-descriptor.ts";
 import type { ServiceName } from "./operations.ts";
 
 /** A field, in protobufjs's JSON form. */
@@ -42,10 +42,12 @@ export interface PublicMethod {
 
 export type PublicService = Readonly<Record<string, PublicMethod>>;
 
-const { google, members } = JSON.parse(publicDescriptor) as {
-  readonly google: object;
-  readonly members: Readonly<Record<string, Member>>;
-};
+const parsed = new Map<string, Member>();
+
+function memberNamed(name: string): Member {
+  const text = members.get(name);
+  return text ? parsed.getOrInsertComputed(name, () => JSON.parse(text) as Member) : {};
+}
 
 /** The form of decoded messages that base/message-shape.ts expects. */
 export const decodingOptions = { longs: String, enums: String, bytes: Buffer, oneofs: true };
@@ -56,7 +58,7 @@ const services = new Map<string, PublicService>();
 export function publicService(name: ServiceName | "RotationFunction"): PublicService {
   const known = services.get(name);
   if (known !== undefined) return known;
-  const rpcs = members[name]?.methods;
+  const rpcs = memberNamed(name).methods;
   assert(rpcs !== undefined, "proto/ has every public service");
   const service = Object.fromEntries(
     Object.entries(rpcs).map(([method, rpc]) => [method, lazyMethod(name, method, rpc)]),
@@ -98,16 +100,16 @@ function lazyCodec(name: string): Codec {
 
 /** Empty for a name that is not a public message. */
 export function fieldsOfMessage(name: string): readonly FieldDescriptor[] {
-  return Object.values(members[name]?.fields ?? {});
+  return Object.values(memberNamed(name).fields ?? {});
 }
 
 /** Builds a message's type, in a root that has only the messages that it contains. */
 export function messageType(message: string): protobuf.Type {
   const names = new Set([message]);
   for (const name of names) {
-    for (const { type } of fieldsOfMessage(name)) if (type in members) names.add(type);
+    for (const { type } of fieldsOfMessage(name)) if (members.has(type)) names.add(type);
   }
-  const nested = Object.fromEntries([...names].map((name) => [name, members[name]]));
+  const nested = Object.fromEntries([...names].map((name) => [name, memberNamed(name)]));
   const root = { nested: { google, holdfast: { nested: { v1: { nested } } } } };
   const built = protobuf.Root.fromJSON(root as object);
   for (const name of names) generateOnUse(built.lookupType(`holdfast.v1.${name}`));

@@ -22,6 +22,8 @@ export function nodeOptionsFor(configFile: string): readonly string[] {
     "--disable-proto=delete",
     // Nearly all of a request's objects die with it, so a larger young generation copies less.
     `--max-semi-space-size=${plan.semiSpaceMiB}`,
+    // The executable sets a minimum for its commands. This restores V8's own.
+    "--min-semi-space-size=0",
     // A parallel scavenge waits for its slowest helper: ten times as long on busy CPUs.
     "--no-parallel-scavenge",
     // After a burst, V8 may conclude that a request's objects are long-lived, and from then on it
