@@ -36,6 +36,7 @@ const alternatives = {
   large: measureLarge,
   failover: measureKills,
   commands: measureCommands,
+  company: async (count: number) => (await import("./benchmark/company.ts")).measureCompany(count),
   installer: measureInstaller,
   history: measureHistory,
   leases: async (count: number) => (await import("./benchmark/leases.ts")).measureLeases(count),

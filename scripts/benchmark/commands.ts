@@ -40,7 +40,7 @@ const commands: readonly Command[] = [
     base: ofVault,
     goal: 1.3,
   },
-  { name: "holdfast secret get", words: ["holdfast", ...get], base: ofVault, goal: 1.1 },
+  { name: "holdfast secret get", words: ["holdfast", ...get], base: ofVault, goal: 1.05 },
   {
     name: "holdfast secret get with a system CA",
     words: ["holdfast", ...get],
@@ -52,8 +52,7 @@ const commands: readonly Command[] = [
     [[], ["--no-mask"]].map((flags) => ({
       name: ["holdfast run", ...flags, `with ${size} variables`].join(" "),
       words: ["holdfast", "run", "-e", `of${size}`, ...flags, "--", "echo", "ready"],
-      base: ofGet,
-      goal: size === 30 ? 1.2 : 1.5,
+      ...(size === 30 ? { base: ofVault, goal: 1.2 } : { base: ofGet, goal: 1.5 }),
     })),
   ),
   ...sizes.map((size, at) => ({

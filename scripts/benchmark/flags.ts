@@ -31,6 +31,7 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
                   large-set, large-who-can and large-apply run only if this selects them
     --minutes N   how long to measure, 5 by default
   --commands N    N rounds of secret get and run instead: their CPU time, beside vault kv get
+  --company N     N applications instead, and ten times as many: each command and each screen
   --installer N   N installations instead: the time to a working command, and the sizes
   --history N     N rounds of history and list --at instead: their CPU time, beside list --show-values
   --environments N  the server's CPU time for environments instead, alone and among N secrets
@@ -50,6 +51,7 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
 /** Flags that replace the standard runs with another measurement. Each takes a count. */
 const others = [
   "commands",
+  "company",
   "installer",
   "history",
   "environments",
@@ -95,6 +97,7 @@ export function parseFlags(words: readonly string[]): Flags {
       only: { type: "string", default: "" },
       minutes: { type: "string", default: "5" },
       commands: { type: "string" },
+      company: { type: "string" },
       installer: { type: "string" },
       history: { type: "string" },
       environments: { type: "string" },

@@ -31,11 +31,12 @@ export function runForCpuTime(
   words: readonly string[],
   env: NodeJS.ProcessEnv,
   cwd: string,
+  exitCode = 0,
 ): { cpuMs: number; stdout: string } {
   const args = ["--norc", "-c", 'TIMEFORMAT="%3U %3S"; time "$@"', "bash", ...words];
   const options = { env, cwd, encoding: "utf8", maxBuffer: 2 ** 28 } as const;
   const { status, stdout, stderr } = spawnSync("bash", args, options);
-  assert.equal(status, 0, stderr);
+  assert.equal(status, exitCode, stderr);
   const [user = NaN, system = NaN] = stderr.trim().split(/\s/).slice(-2).map(Number);
   return { cpuMs: (user + system) * 1_000, stdout };
 }
