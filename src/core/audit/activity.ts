@@ -36,8 +36,8 @@ export class ActivityCounter {
   /** The reader notes later records here before it adds a line. */
   readonly superseded: SupersededRecords = new SupersededRecords();
   readonly #filter: ActivityFilter;
-  /** Says whether these lines may have a matching record. Most lines then need no parsing. */
-  readonly mayMatch: (lines: string | Buffer) => boolean;
+  /** What the line of a matching record contains. Most lines then need no parsing. */
+  readonly #needle: RegExp;
   readonly #rows = new Map<string, Counted>();
   /** About the size of `rows` as JSON. */
   bytes = 0;
@@ -45,12 +45,9 @@ export class ActivityCounter {
   constructor(filter: ActivityFilter) {
     const { secretName, principal, person } = filter;
     const names = person ? [person.subject, person.name] : [principal?.slice(4) ?? secretName];
-    const needles = names.map((name = "") => JSON.stringify(name).slice(1, -1));
-    const anyCase = new RegExp(needles.map((each) => RegExp.escape(each)).join("|"), "i");
+    const patterns = names.map((name = "") => RegExp.escape(JSON.stringify(name).slice(1, -1)));
     this.#filter = filter;
-    this.mayMatch = person
-      ? (lines) => typeof lines !== "string" || anyCase.test(lines)
-      : (lines) => lines.includes(needles.join());
+    this.#needle = new RegExp(patterns.join("|"), person && "i");
   }
 
   get rows(): readonly Activity[] {
@@ -60,7 +57,7 @@ export class ActivityCounter {
   /** False for a damaged line that may match. */
   add(line: string): boolean {
     try {
-      if (this.mayMatch(line)) for (const event of expandRecord(line)) this.#count(event);
+      if (this.#needle.test(line)) for (const event of expandRecord(line)) this.#count(event);
       return true;
     } catch {
       return false;

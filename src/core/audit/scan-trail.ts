@@ -50,8 +50,6 @@ const chunkBytes = 131_072;
 /** How far out of time order a record may be and still be found. */
 const disorderMs = 5_000;
 const newline = 0x0a;
-/** A line's time is within its first 64 bytes, and its link within its last 400. */
-const [timeBytes, linkBytes] = [64, 400];
 
 /**
  * With `ownedSince`, each record is reduced to the owner's part before the filter sees it. Rejects
@@ -74,7 +72,7 @@ export async function scanTrail(
   for (let scanned = 0; ;) {
     const chunk = await files.chunkBefore(cursor);
     if (chunk === undefined) return { found: page.found };
-    for (const line of newestFirst(chunk, page)) {
+    for (const line of newestFirst(chunk)) {
       ({ time } = line);
       if (time < oldest) return { found: page.found };
       const next = page.offer(line);
@@ -139,7 +137,7 @@ export async function summarizeTrail(
   for (let cursor = from ?? (await files.seek(undefined)); !isFull();) {
     const chunk = await files.chunkBefore(cursor);
     if (chunk === undefined) return summary();
-    const lines = newestFirst(chunk, counter);
+    const lines = newestFirst(chunk);
     lines.forEach(take);
     if (lines.length > 0 && lines.every(({ time }) => time < end)) return summary();
     cursor = chunk.start;
@@ -147,20 +145,11 @@ export async function summarizeTrail(
   return summary(last?.cursor);
 }
 
-/** Most chunks concern other applications. Only their times and their links are decoded. */
-function newestFirst(
-  { bytes, start: [file, start] }: Chunk,
-  reader: { mayMatch(bytes: Buffer): boolean },
-): readonly FoundLine[] {
-  const wholeBytes = reader.mayMatch(bytes) ? Infinity : timeBytes + linkBytes;
+function newestFirst({ bytes, start: [file, start] }: Chunk): readonly FoundLine[] {
   const lines: FoundLine[] = [];
-  for (let at = 0, end; (end = bytes.indexOf(newline, at)) !== -1; at = end + 1) {
-    const text =
-      end - at <= wholeBytes
-        ? bytes.toString("utf8", at, end)
-        : `${bytes.toString("latin1", at, at + timeBytes)}\n${bytes.toString("latin1", end - linkBytes, end)}`;
-    const time = timeOf(text);
-    if (time !== undefined) lines.push({ time, text, cursor: [file, start + end + 1] });
+  for (const { text, end, isEnded } of recordLines(bytes)) {
+    const time = isEnded ? timeOf(text) : undefined;
+    if (time !== undefined) lines.push({ time, text, cursor: [file, start + end] });
   }
   return lines.reverse();
 }
@@ -213,11 +202,6 @@ class Page {
     this.#subjects = asInJson([secret?.split(":").at(-1), keyId]);
   }
 
-  mayMatch(lines: string | Buffer): boolean {
-    const has = (text: string): boolean => lines.includes(text);
-    return this.#needles.every(has) && (this.#subjects.length === 0 || this.#subjects.some(has));
-  }
-
   /** Keeps the line's matching records. Returns the cursor of the first that does not fit. */
   offer(line: FoundLine): TrailCursor | undefined {
     const [file, end] = line.cursor;
@@ -235,7 +219,8 @@ class Page {
 
   /** Returns the JSON of each matching record, the newest first. */
   #matchesIn(text: string): readonly string[] {
-    if (!this.mayMatch(text)) return [];
+    if (!this.#needles.every((needle) => text.includes(needle))) return [];
+    if (this.#subjects.length > 0 && !this.#subjects.some((each) => text.includes(each))) return [];
     if (this.#action !== undefined) {
       const name = /"eventName":"(\w*)"/.exec(text)?.[1];
       const maySourceMatch = this.#action === "getsecretvalue" && mayListSources(text);

@@ -8,7 +8,7 @@ import { trailFileName } from "../../../src/core/audit/trail-files.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
 
 /** Three files of 1,000 reads, a second apart. Every second one is Ann's; none has a `person`. */
-async function summarize(numbers: readonly number[], since = 0, principal = "user/ann") {
+async function summarize(numbers: readonly number[], since = 0) {
   await using folder = await temporaryFolder();
   let head = emptyChain("n1/chain");
   for (const number of [1, 2, 3]) {
@@ -18,7 +18,6 @@ async function summarize(numbers: readonly number[], since = 0, principal = "use
         eventTime: new Date(at * 1_000),
         eventName: "GetSecretValue",
         userIdentity: { arn: `arn:aws:iam::000000000000:user/staff/ann${"a".repeat(at % 2)}` },
-        userAgent: "a program with a long name ".repeat(10),
         requestParameters: { secretId: "db" },
         additionalEventData: { versionId: "one" },
       };
@@ -30,7 +29,7 @@ async function summarize(numbers: readonly number[], since = 0, principal = "use
   }
   const filter = {
     view: "reads",
-    principal,
+    principal: "user/ann",
     since: new Date(since).toISOString(),
   } as const;
   const pages: TrailSummary[] = [];
@@ -50,11 +49,6 @@ describe("a summary of an audit log", () => {
   it("counts each of a person's records once, across pages and files", async () => {
     assert.deepEqual(await summarize([1, 2, 3]), { reads: 1_500, holes: [], firstSeq: 1 });
     assert.equal((await summarize([1, 2, 3], 1_500_000)).reads, 750);
-  });
-
-  it("notices a missing file among records that it does not decode", async () => {
-    const expected = { reads: 0, holes: [2_000_000], firstSeq: 1 };
-    assert.deepEqual(await summarize([1, 3], 0, "user/bob"), expected);
   });
 
   it("notices a missing file at the start and in the middle", async () => {
