@@ -110,14 +110,14 @@ describe("the manual", () => {
     );
   });
 
-  it("names no more than 25 changes of a release, from 0.9.0 on", () => {
-    const [since = ""] = (pages.get("CHANGELOG.md") ?? "").split(/^## 0\.8\.0$/m);
+  it("names no more than 15 changes of a release, from 0.10.0 on", () => {
+    const [since = ""] = (pages.get("CHANGELOG.md") ?? "").split(/^## 0\.9\.0$/m);
     const releases = since.split(/^## /m).slice(1);
 
     assert.notDeepEqual(releases, []);
     for (const text of releases) {
       const items = text.match(/^ *- /gm) ?? [];
-      assert.ok(items.length <= 25, `${text.slice(0, 5)} has ${items.length} items`);
+      assert.ok(items.length <= 15, `${text.slice(0, 5)} has ${items.length} items`);
     }
   });
 

@@ -18,8 +18,8 @@ const { bin } = JSON.parse(read("package.json")) as Record<"bin", object>;
 
 const blocks = read("README.md").match(/^```\w*\n[^]*?^```$/gm) ?? [];
 const [
-  installer = "",
   twoCommands = "",
+  installer = "",
   withEnv = "",
   withAws = "",
   quickStart = "",
@@ -83,7 +83,7 @@ describe("a fresh clone", () => {
     }
   }
 
-  it("has a README with the installer and the two commands first, and none that these tests leave out", () => {
+  it("has a README with the two commands and the installer first, and none that these tests leave out", () => {
     // test/features/installer/stranger.slow.test.ts runs these two.
     const line = installLines("https://secrets.example.com");
     assert.deepEqual(linesOf(installer), [...line, "holdfast login"]);
