@@ -188,11 +188,6 @@ export function mayPrompt(self: Command): boolean {
   return process.stdin.isTTY && process.stderr.isTTY && !(yes ?? dryRun) && !isStructured(self);
 }
 
-/** Whether a person types the input and reads the output. */
-export function isInteractive(self: Command): boolean {
-  return process.stdin.isTTY && process.stdout.isTTY && !isStructured(self);
-}
-
 /** Prompts for an offer, which the person can decline without ending the command. */
 export async function agrees(question: string): Promise<boolean> {
   return meansYes(await promptForLine(`${oneLine(question)} [y/N] `));

@@ -33,23 +33,24 @@ describe("a share", () => {
   });
 
   it("is rejected with a higher level, without a folder, inside its folder, and as a party to a rule", async () => {
-    const { grant, node } = site;
+    const { grant } = site;
     await assert.rejects(grant("readers/", "read", "shared/"), /a folder after readers/);
     for (const attempt of [
       () => grant(readers, "write", "shared/"),
       () => grant("readers/*", "read", "shared/"),
       () => grant(readers, "read", "shop/prod/pci/"),
       () => rule("shared/", readers),
-      () =>
-        node.call("PutGrant", {
-          holder: "user/lee",
-          level: "read",
-          prefix: "shared/",
-          dryRun: true,
-        }),
     ]) {
       assert.equal(await outcomeOf(attempt()), "validation_failed");
     }
+  });
+
+  it("is not stored by a dry run, and neither is any other grant", async () => {
+    const { node } = site;
+    for (const holder of [readers, "user/lee"]) {
+      await node.call("PutGrant", { holder, level: "read", prefix: "tried/", dryRun: true });
+    }
+    assert.deepEqual((await node.call("ListGrants", { prefix: "tried/" })).grants, []);
   });
 
   it("is listed under its own holder, to its readers and its source's managers only", async () => {
