@@ -171,7 +171,7 @@ describe("what a command says", () => {
   });
 
   it("grants to an address that resembles a colleague's, and mentions the colleague", async () => {
-    await run("whoami", await signIn("s-nora", "nora@example.com"));
+    await signIn("s-nora", "nora@example.com", ["staff"]);
 
     const { exitCode, stdout, stderr } = await run("access grant nroa@example.com read shop/dev/");
 

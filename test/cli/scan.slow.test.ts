@@ -82,6 +82,7 @@ describe("holdfast scan", () => {
       "logs/a.gz:1: shop/key AWSPREVIOUS",
       "logs/*****:1: shop/key AWSCURRENT",
       "z\\x0a\ufffd:1: shop/key AWSCURRENT",
+      "Not checked (any value before the previous one): shop/key",
       "Not checked (symbolic link or special file): loop, pipe",
       "Left out as settings: 1. Use --include-plain to include them.",
       "Files read: 4. Secrets read: 2.",
@@ -100,6 +101,7 @@ describe("holdfast scan", () => {
     assert.deepEqual(
       report.NotChecked.map((gap) => Object.values(gap).join(" ")),
       [
+        "skipped shop/key any value before the previous one",
         "failed typo/* no secret has this prefix",
         "failed a.jar compressed as zip; unpack it, or use --exclude",
         "failed cut.gz damaged gzip stream: unexpected end of file",
@@ -219,7 +221,7 @@ describe("holdfast scan", () => {
     );
     assert.match(
       await sh(1, "echo $OLD | holdfast scan - --secret shop/key", token),
-      /:1: shop\/key AWSPREVIOUS\n.*\nVerdict: 1 finding\n$/,
+      /:1: shop\/key AWSPREVIOUS\nNot checked .*\n.*\nVerdict: 1 finding\n$/,
     );
     await node.client.putGrant({ holder: "user/reader", level: "read", prefix: "shop/" });
     assert.match(await sh(1, "echo hi | holdfast scan -", token), /may not see all/);
