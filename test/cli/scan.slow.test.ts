@@ -112,7 +112,7 @@ describe("holdfast scan", () => {
     assert.deepEqual([report.Complete, report.Files], [false, 1]);
     assert.match(
       await sh(0, "holdfast scan --exclude '*.jar' --exclude cut.gz"),
-      /deletion\): other\/deleted\n.*a common word or number.*other\/short/,
+      /deletion\): other\/deleted\n.*\n.*a common word or number.*other\/short/,
     );
     assert.match(await sh(2, "echo $KEY | holdfast scan"), /"-" for standard input/);
     assert.match(await sh(2, "holdfast scan < ok"), /"-" for standard input/);

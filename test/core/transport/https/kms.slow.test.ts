@@ -53,7 +53,10 @@ describe("the KMS API", () => {
 
     await node.admin.createSecret({ name: "card", secretString: "4242", kmsKeyId: KeyId });
     await kms.disableKey({ KeyId });
-    await assert.rejects(node.admin.getSecretValue({ secretId: "card" }), /can't decrypt/);
+    await assert.rejects(
+      node.admin.getSecretValue({ secretId: "card" }),
+      /is disabled.*key enable/,
+    );
     await assert.rejects(kms.enableKeyRotation({ KeyId }), { name: "DisabledException" });
     await kms.enableKey({ KeyId });
     assert.equal((await node.admin.getSecretValue({ secretId: "card" })).secretString, "4242");
