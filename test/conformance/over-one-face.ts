@@ -3,7 +3,7 @@ import { after, before, describe, it } from "mocha";
 import type { Face } from "./aws-answer.ts";
 import { allCases, ownName, sections } from "./all-cases.ts";
 import { home, openFace, type FaceName } from "./one-node-region.ts";
-import { mustEqual, runCase } from "./run-case.ts";
+import { mustEqual, runCase, type Outcome } from "./run-case.ts";
 
 export function describeConformance(title: string, faceName: FaceName): void {
   describe(title, () => {
@@ -27,11 +27,19 @@ export function describeConformance(title: string, faceName: FaceName): void {
               home,
               name: ownName(allCases.indexOf(one)),
               emptyLists: faceName === "https" ? "kept" : "left out",
-              compare: mustEqual,
+              compare: faceName === "https" ? mustEqual : mustEqualOverGrpc,
             });
           });
         }
       });
     }
   });
+}
+
+/** Over gRPC, the message names the disabled key and its remedy, which AWS's does not. */
+function mustEqualOverGrpc(operation: string, got: Outcome, wanted: Outcome): void {
+  const [exception, message = ""] = (got["refused"] ?? []) as readonly string[];
+  const [, ofAws] = (wanted["refused"] ?? []) as readonly string[];
+  const namesKey = /^The secret's key alias\/\w+ is disabled\..*key enable/.test(message);
+  mustEqual(operation, namesKey ? { refused: [exception, ofAws] } : got, wanted);
 }
