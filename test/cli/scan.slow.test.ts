@@ -112,7 +112,7 @@ describe("holdfast scan", () => {
     assert.deepEqual([report.Complete, report.Files], [false, 1]);
     assert.match(
       await sh(0, "holdfast scan --exclude '*.jar' --exclude cut.gz"),
-      /deletion\): other\/deleted\n.*\n.*a common word or number.*other\/short/,
+      /deletion\): other\/deleted\n.*before the previous one\): shop\/key\n.*a common word or number.*other\/short/,
     );
     assert.match(await sh(2, "echo $KEY | holdfast scan"), /"-" for standard input/);
     assert.match(await sh(2, "holdfast scan < ok"), /"-" for standard input/);
@@ -221,7 +221,7 @@ describe("holdfast scan", () => {
     );
     assert.match(
       await sh(1, "echo $OLD | holdfast scan - --secret shop/key", token),
-      /:1: shop\/key AWSPREVIOUS\nNot checked .*\n.*\nVerdict: 1 finding\n$/,
+      /:1: shop\/key AWSPREVIOUS\nNot checked \(any value before the previous one\): shop\/key\n.*\nVerdict: 1 finding\n$/,
     );
     await node.client.putGrant({ holder: "user/reader", level: "read", prefix: "shop/" });
     assert.match(await sh(1, "echo hi | holdfast scan -", token), /may not see all/);

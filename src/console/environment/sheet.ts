@@ -70,7 +70,7 @@ export interface State {
   readonly added: readonly string[];
   /** Why each of these secrets could not be read. */
   readonly problems: ReadonlyMap<string, string>;
-  /** Those of the last comparison that still hold. */
+  /** These are the judgements of the last comparison whose secrets have not changed since. */
   readonly judgements: Judgements;
   /** The last comparison has covered the present version of each secret. */
   readonly isCompared: boolean;

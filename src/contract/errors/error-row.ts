@@ -22,7 +22,7 @@ type GrpcStatusName =
 export interface ErrorRow<Details> {
   readonly status: ErrorStatus;
   readonly message: (details: Details) => string;
-  /** AWS clients get this instead, if the message can say more than AWS's. */
+  /** AWS clients get this text in place of `message`, which may say more than AWS does. */
   readonly awsMessage?: string;
 }
 

@@ -55,7 +55,7 @@ export interface Authors {
   readonly principal?: Principal | undefined;
   /** The person whose change the caller has approved, as `personOf` gives them. */
   readonly proposer?: string | undefined;
-  /** The caller has passed a required review alone. */
+  /** The caller has skipped a required review. */
   readonly isEmergency?: boolean | undefined;
 }
 
@@ -96,7 +96,7 @@ function authorOf(
 /**
  * An author is an ARN (no spaces), then a space and the person if that is not the caller. In an
  * approved change, `proposed-by=PERSON` precedes the person, who begins with an issuer or a kind of
- * principal and so cannot imitate it. A change that passed a review has `in-emergency` there.
+ * principal and so cannot imitate it. A change that skipped a review has `in-emergency` there.
  */
 export function parseAuthor(
   by: string,

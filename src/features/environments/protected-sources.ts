@@ -97,7 +97,12 @@ export class ProtectedSources {
       const walk = sharedSecrets(view, ({ definition }) => definition?.isProtected === true, {
         isNamed: concernsDefinition,
       });
-      this.#scan = { protections, folders: Array.fromAsync(walk, ({ name }) => folderOf(name)) };
+      const folders = Array.fromAsync(walk, ({ name }) => folderOf(name));
+      // A failed walk must not fail the later writes too.
+      folders.catch(() => {
+        this.#scan = undefined;
+      });
+      this.#scan = { protections, folders };
     }
     return this.#scan.folders;
   }
